@@ -45,7 +45,7 @@ def judge(cluster: Cluster, claimant: Member, epoch: int, claimed: int) -> Verdi
     """
     kept_by_others = 0
     for owner in cluster.members.values():
-        if owner.config_epoch >= epoch:
+        if owner.slots and owner.config_epoch >= epoch:
             kept_by_others |= owner.slots
     kept_by_others &= ~cluster.unclaimed
     for slot in cluster.importing:

@@ -22,6 +22,8 @@ if TYPE_CHECKING:
 PERIOD_S = 1 / LOOKS_A_SECOND + 0.0005
 _LEAST_HANDSHAKE_MS = 1000
 _DOWN = Flag.FAIL | Flag.PFAIL
+_UNSURE = Flag.PFAIL | Flag.HANDSHAKE
+_UNREACHABLE = Flag.MYSELF | Flag.NOADDR
 
 
 class Cron:
@@ -47,10 +49,10 @@ class Cron:
 def look(membership: Membership, *, ping_somebody: bool) -> None:
     """Do all of it once."""
     cluster, host = membership.cluster, membership.host
-    _reconnect(membership)
+    is_news, now = False, host.now_ms()
+    _reconnect(membership, now)
     if ping_somebody:
         _ping_at_random(membership)
-    is_news, now = False, host.now_ms()
     recently = now - membership.timeout / 2
     for member in cluster.members.values():
         if (
@@ -76,21 +78,22 @@ def look(membership: Membership, *, ping_somebody: bool) -> None:
         membership.want(Todo.UPDATE_STATE)
 
 
-def _reconnect(membership: Membership) -> None:
+def _reconnect(membership: Membership, now: int) -> None:
     """Make connections that are missing, and forget who never introduced itself."""
-    cluster, now = membership.cluster, membership.host.now_ms()
-    patience = max(membership.timeout, _LEAST_HANDSHAKE_MS)
+    cluster = membership.cluster
     limit = membership.host.config.cluster_link_sendbuf_limit
     cluster.suspects = 0
     for member in list(cluster.members.values()):
         if limit:
             _mind_limit(membership, member, limit)
         flags = member.flags
-        if flags & (Flag.MYSELF | Flag.NOADDR):
+        if (member.link is not None and not flags & _UNSURE) or flags & _UNREACHABLE:
             continue
         if flags & Flag.PFAIL:
             cluster.suspects += 1
-        if flags & Flag.HANDSHAKE and now - member.created > patience:
+        if flags & Flag.HANDSHAKE and now - member.created > max(
+            membership.timeout, _LEAST_HANDSHAKE_MS
+        ):
             membership.remove(member)
         elif member.link is None:
             membership.links.connect(member)
@@ -159,14 +162,11 @@ def _may_be_spared(membership: Membership) -> bool:
     """Whether a master lacks replicas, and this node's has as many as any other, two at least."""
     cluster = membership.cluster
     mine = cluster.myself.master
-    if mine is None or orphans.working_replicas(mine) < 2:
+    if mine is None or len(mine.replicas) < 2:
         return False
-    masters = [
-        each
-        for each in cluster.members.values()
-        if each.is_master and not each.has_failed and each is not cluster.myself
-    ]
-    if not any(each.slots and orphans.is_orphan(each) for each in masters):
+    members = cluster.members.values()
+    if not any(orphans.is_orphan(each) for each in members if each.slots):
         return False
+    masters = [each for each in members if each.is_master and not each.has_failed]
     most = max(map(orphans.working_replicas, masters))
-    return mine in masters and orphans.working_replicas(mine) == most
+    return mine in masters and orphans.working_replicas(mine) == most >= 2

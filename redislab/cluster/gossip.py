@@ -21,6 +21,8 @@ if TYPE_CHECKING:
 _TRIES_AN_ENTRY = 3
 _CLOCKS_APART_MS = 500  # that a pong may lie ahead of this node's clock
 _DOWN = Flag.FAIL | Flag.PFAIL
+_NEVER_DRAWN = Flag.MYSELF | Flag.PFAIL
+_UNKNOWN = Flag.HANDSHAKE | Flag.NOADDR
 
 
 def send_ping(membership: Membership, link: Link | None, kind: Kind) -> None:
@@ -30,13 +32,10 @@ def send_ping(membership: Membership, link: Link | None, kind: Kind) -> None:
     host, cluster = membership.host, membership.cluster
     if not link.is_inbound and kind is Kind.PING and link.member is not None:
         link.member.ping_sent = host.now_ms()
-    message = Message(
-        kind,
-        membership.header(),
-        gossip=tuple(map(_entry, _chosen(membership))),
-        hostname=cluster.myself.hostname,
-    )
-    membership.links.send(link, message)
+    if link.transport is not None:
+        gossip = tuple(map(_entry, _chosen(membership)))
+        message = Message(kind, membership.header(), gossip, cluster.myself.hostname)
+        membership.links.send(link, message)
 
 
 def broadcast_pong(membership: Membership, *, siblings_only: bool = False) -> None:
@@ -52,26 +51,23 @@ def broadcast_pong(membership: Membership, *, siblings_only: bool = False) -> No
 
 def _chosen(membership: Membership) -> list[Member]:
     """Whom a message tells of."""
-    cluster, draw = membership.cluster, membership.host.random
+    cluster, chance = membership.cluster, membership.host.random.random
     members = list(cluster.members.values())
-    fresh = len(members) - 2
-    wanted = entries(len(members))
-    found: dict[Member, None] = {}
+    known = len(members)
+    fresh, wanted = known - 2, entries(known)
+    found: list[Member] = []
     for _ in range(wanted * _TRIES_AN_ENTRY):
-        if fresh <= 0 or len(found) >= wanted:
-            break
-        member = members[draw.randrange(len(members))]
-        if member is cluster.myself or member.is_suspected or member in found:
+        member = members[int(chance() * known)]
+        if member.flags & _NEVER_DRAWN or member in found:
             continue
         fresh -= 1
-        is_odd = member.flags & (Flag.HANDSHAKE | Flag.NOADDR)
-        if not is_odd and (member.link is not None or member.slots):
-            found[member] = None
+        if not member.flags & _UNKNOWN and (member.link is not None or member.slots):
+            found.append(member)
+        if not fresh or len(found) == wanted:
+            break
     if cluster.suspects:
-        suspects = [each for each in members if each.is_suspected]
-        odd = Flag.HANDSHAKE | Flag.NOADDR
-        found.update(dict.fromkeys(each for each in suspects if not each.flags & odd))
-    return list(found)
+        found += [each for each in members if each.flags & (Flag.PFAIL | _UNKNOWN) == Flag.PFAIL]
+    return found
 
 
 def _entry(member: Member) -> Gossip:
@@ -105,20 +101,25 @@ def take(membership: Membership, sender: Member | None, gossip: tuple[Gossip, ..
 
 def _hear_of(membership: Membership, sender: Member | None, member: Member, entry: Gossip) -> None:
     """One entry, about somebody who is known."""
-    cluster, now = membership.cluster, membership.host.now_ms()
     is_down = bool(entry.flags & _DOWN)
-    if sender is not None and sender.is_master and member is not cluster.myself:
+    is_news = is_down or member.reports
+    if is_news and sender and sender.is_master and member is not membership.cluster.myself:
         down.report(membership, sender, member, is_down=is_down)
-    if not is_down and not member.ping_sent and not down.reports(membership, member):
-        pong = entry.pong_received * 1000
-        if member.pong_received < pong <= now + _CLOCKS_APART_MS:
-            member.pong_received = pong
-    here = (member.host.lower(), member.port, member.bus_port)
+    if is_down:
+        return
+    pong = entry.pong_received * 1000
+    if (
+        pong > member.pong_received
+        and not member.ping_sent
+        and not down.reports(membership, member)
+        and pong <= membership.host.now_ms() + _CLOCKS_APART_MS
+    ):
+        member.pong_received = pong
     if (
         member.flags & _DOWN
-        and not is_down
         and not entry.flags & Flag.NOADDR
-        and here != (entry.host.lower(), entry.port, entry.bus_port)
+        and (member.host.lower(), member.port, member.bus_port)
+        != (entry.host.lower(), entry.port, entry.bus_port)
     ):
         # It is reached elsewhere: go there as well.
         membership.links.close(member.link)

@@ -13,6 +13,8 @@ import asyncio
 from contextlib import suppress
 from typing import TYPE_CHECKING, Any, cast
 
+from redislab.cluster.gossip import send_ping
+from redislab.cluster.receive import receive
 from redislab.wire.bus import (
     BusError,
     BusReader,
@@ -187,8 +189,6 @@ class Link(asyncio.Protocol):
 
     def _greet(self) -> None:
         """Introduce this node at once: a ping that waits is what a failure is seen by."""
-        from redislab.cluster.gossip import send_ping
-
         member = self.member
         if member is None or self.is_inbound or self._has_greeted:
             return
@@ -227,8 +227,6 @@ class Link(asyncio.Protocol):
 
     def _take(self, raw: bytes) -> None:
         """One message; one that makes no sense is counted and logged, and ends the connection."""
-        from redislab.cluster.receive import receive
-
         membership = self.links.membership
         kind, received = kind_of(raw), membership.cluster.received
         if kind in _KINDS:

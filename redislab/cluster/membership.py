@@ -10,9 +10,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from redislab.cluster import slots
+from redislab.cluster import election, handover, slots, state
 from redislab.cluster.links import Links
-from redislab.cluster.model import Cluster, Member, Todo
+from redislab.cluster.model import Cluster, Member, Todo, attach, detach
 from redislab.wire.bus import Flag, Header, Mark, Message
 
 if TYPE_CHECKING:
@@ -60,9 +60,12 @@ class Membership:
 
     def end_turn(self) -> None:
         """Do what was asked for, then send what was said."""
-        from redislab.cluster import election, handover, state
-
         self._turn_ends = False
+        if self.cluster.todo:
+            self._do_wanted()
+        self.links.flush()
+
+    def _do_wanted(self) -> None:
         cluster = self.cluster
         todo, cluster.todo = cluster.todo, 0
         if todo & Todo.HANDOVER:
@@ -79,7 +82,6 @@ class Membership:
             self.host.save_nodes(sync=bool(todo & Todo.SYNC))
         if cluster.todo:  # what was done has led to more
             self.end_turn_soon()
-        self.links.flush()
 
     # -- members ---------------------------------------------------------------------------------
 
@@ -145,8 +147,6 @@ class Membership:
 
     def follow(self, master: Member) -> None:
         """Become a replica of a member, without slots."""
-        from redislab.cluster import handover
-
         cluster = self.cluster
         myself = cluster.myself
         assert master is not myself, "a node does not follow itself"
@@ -166,22 +166,22 @@ class Membership:
         """What this node tells of itself in each message."""
         cluster, config = self.cluster, self.host.config
         myself, master = cluster.myself, cluster.my_master
-        if myself.is_master and cluster.handover.ends:
+        if cluster.handover.ends and myself.is_master:
             marks |= Mark.PAUSED
         return Header(
-            sender=myself.name,
-            flags=myself.flags,
-            master=myself.master.name if myself.master is not None else "",
-            slots=master.slots,
-            current_epoch=cluster.current_epoch,
-            config_epoch=master.config_epoch,
-            offset=self.host.stream_offset(),
-            host=config.cluster_announce_ip or "",
-            port=myself.port,
-            bus_port=myself.bus_port,
-            plain_port=myself.plain_port,
-            is_ok=cluster.is_ok,
-            marks=marks,
+            myself.name,
+            myself.flags,
+            myself.master.name if myself.master is not None else "",
+            master.slots,
+            cluster.current_epoch,
+            master.config_epoch,
+            self.host.stream_offset(),
+            config.cluster_announce_ip or "",
+            myself.port,
+            myself.bus_port,
+            myself.plain_port,
+            cluster.is_ok,
+            marks,
         )
 
     def broadcast(self, message: Message) -> None:
@@ -189,20 +189,3 @@ class Membership:
         for member in self.cluster.members.values():
             if not member.flags & (Flag.MYSELF | Flag.HANDSHAKE):
                 self.links.send(member.link, message)
-
-
-def attach(replica: Member, master: Member) -> None:
-    """Note whose replica a member is."""
-    replica.master = master
-    if replica not in master.replicas:
-        master.replicas.append(replica)
-        master.flags |= Flag.MIGRATE_TO
-
-
-def detach(replica: Member) -> None:
-    """It is nobody's replica any more."""
-    master, replica.master = replica.master, None
-    if master is not None and replica in master.replicas:
-        master.replicas.remove(replica)
-        if not master.replicas:
-            master.flags &= ~Flag.MIGRATE_TO

@@ -228,3 +228,20 @@ class Cluster:
 def is_name(text: str) -> bool:
     """Whether a node can be called so: 40 digits and small letters."""
     return len(text) == 40 and text.isascii() and text.isalnum() and text == text.lower()
+
+
+def attach(replica: Member, master: Member) -> None:
+    """Note whose replica a member is."""
+    replica.master = master
+    if replica not in master.replicas:
+        master.replicas.append(replica)
+        master.flags |= Flag.MIGRATE_TO
+
+
+def detach(replica: Member) -> None:
+    """It is nobody's replica any more."""
+    master, replica.master = replica.master, None
+    if master is not None and replica in master.replicas:
+        master.replicas.remove(replica)
+        if not master.replicas:
+            master.flags &= ~Flag.MIGRATE_TO

@@ -12,8 +12,8 @@ import re
 from functools import lru_cache
 
 from redislab.cluster import slots
-from redislab.cluster.membership import BUS_PORT_DISTANCE, attach
-from redislab.cluster.model import Cluster, Member, is_name
+from redislab.cluster.membership import BUS_PORT_DISTANCE
+from redislab.cluster.model import Cluster, Member, attach, is_name
 from redislab.wire.bus import SLOTS, Flag
 from redislab.wire.requests import split_words
 
@@ -45,13 +45,12 @@ def describe(cluster: Cluster, member: Member, *, plain: bool = False) -> str:
     where = f"{member.host}:{member.port_for(plain=plain)}@{member.bus_port}"
     if member.hostname:
         where += f",{member.hostname}"
-    names = [name for flag, name in FLAG_NAMES.items() if member.flags & flag]
     master = member.master if member.is_replica else None
     is_linked = member.link is not None or member is cluster.myself
     words = [
         member.name,
         where,
-        ",".join(names) or "noflags",
+        _flag_names(member.flags),
         member.master.name if member.master is not None else "-",
         str(member.ping_sent),
         str(member.pong_received),
@@ -69,6 +68,11 @@ def describe(cluster: Cluster, member: Member, *, plain: bool = False) -> str:
         ]
         words += [way for _, way in sorted(ways)]
     return " ".join(words)
+
+
+@lru_cache(maxsize=64)
+def _flag_names(flags: int) -> str:
+    return ",".join(name for flag, name in FLAG_NAMES.items() if flags & flag) or "noflags"
 
 
 @lru_cache(maxsize=64)

@@ -16,6 +16,7 @@ if TYPE_CHECKING:
     from redislab.cluster.model import Cluster, Member
 
 PATIENCE_MS = 5000
+_WANTS_REPLICAS = Flag.MASTER | Flag.MIGRATE_TO
 
 
 def working_replicas(master: Member) -> int:
@@ -25,12 +26,9 @@ def working_replicas(master: Member) -> int:
 
 def is_orphan(member: Member) -> bool:
     """Whether it is a master that works, should have replicas and has none that works."""
-    return (
-        member.is_master
-        and not member.has_failed
-        and bool(member.flags & Flag.MIGRATE_TO)
-        and not working_replicas(member)
-    )
+    if member.flags & (_WANTS_REPLICAS | Flag.FAIL) != _WANTS_REPLICAS:
+        return False
+    return all(each.flags & Flag.FAIL for each in member.replicas)
 
 
 def candidate(cluster: Cluster) -> Member:

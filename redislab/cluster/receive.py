@@ -11,8 +11,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from redislab.cluster import claims, down, gossip, handover, votes
-from redislab.cluster.membership import attach, detach
-from redislab.cluster.model import Todo
+from redislab.cluster.model import Todo, attach, detach
 from redislab.wire.bus import Flag, Kind, Mark, Message
 
 if TYPE_CHECKING:
@@ -21,6 +20,7 @@ if TYPE_CHECKING:
     from redislab.cluster.model import Member
 
 _ROLES = Flag.MASTER | Flag.REPLICA
+_PINGS = frozenset({Kind.PING, Kind.PONG, Kind.MEET})
 
 
 def receive(membership: Membership, link: Link, message: Message) -> None:
@@ -31,7 +31,7 @@ def receive(membership: Membership, link: Link, message: Message) -> None:
         sender.data_received = host.now_ms()
         if not sender.in_handshake:
             _learn(membership, sender, message)
-    if message.kind in {Kind.PING, Kind.PONG, Kind.MEET}:
+    if message.kind in _PINGS:
         _ping(membership, link, sender, message)
         return
     take = _BY_KIND.get(message.kind)
@@ -75,11 +75,12 @@ def _learn(membership: Membership, sender: Member, message: Message) -> None:
 
 
 def _ping(membership: Membership, link: Link, sender: Member | None, message: Message) -> None:
-    if message.kind != Kind.PONG:
+    is_pong = message.kind == Kind.PONG
+    if not is_pong:
         _answer(membership, link, sender, message)
     if not link.is_inbound and not _introduced(membership, link, sender, message):
         return
-    if not link.is_inbound and message.kind == Kind.PONG and link.member is not None:
+    if not link.is_inbound and is_pong and link.member is not None:
         link.member.pong_received = membership.host.now_ms()
         link.member.ping_sent = 0
         down.answered(membership, link.member)

@@ -7,19 +7,17 @@ A key's slot is the CRC16 of the key, or of what stands between its first pair o
 
 from __future__ import annotations
 
-import re
 from binascii import crc_hqx
 from collections.abc import Iterator
 from functools import lru_cache
-from itertools import compress
+from itertools import compress, count
 
 from redislab.cluster.model import Cluster, Member
 from redislab.wire.bus import SLOTS, Flag
 
 ALL = (1 << SLOTS) - 1
 _LAST_SLOT = SLOTS - 1  # all bits set
-_FEW = 16
-_RUN = re.compile("1+")
+_FEW = 256
 _BITS = bytes.maketrans(b"01", b"\0\1")
 
 
@@ -36,12 +34,13 @@ def key_slot(key: bytes) -> int:
 def numbers(slots: int) -> Iterator[int]:
     """The slots of a set, in ascending order."""
     if slots.bit_count() > _FEW:  # each step below costs as much as the whole set is long
-        yield from compress(range(SLOTS), f"{slots:b}".encode()[::-1].translate(_BITS))
+        yield from compress(count(), f"{slots:b}".encode()[::-1].translate(_BITS))
         return
+    falling = []
     while slots:
-        lowest = slots & -slots
-        yield lowest.bit_length() - 1
-        slots ^= lowest
+        falling.append(slots.bit_length() - 1)
+        slots ^= 1 << falling[-1]
+    yield from reversed(falling)
 
 
 @lru_cache(maxsize=64)
@@ -50,7 +49,8 @@ def ranges(slots: int) -> tuple[tuple[int, int], ...]:
 
     They are asked for with every change of the cluster, and change seldom themselves.
     """
-    return tuple((run.start(), run.end() - 1) for run in _RUN.finditer(bin(slots)[:1:-1]))
+    edges = numbers(slots ^ slots << 1)  # where a range begins, and the slot behind its last
+    return tuple((first, end - 1) for first, end in zip(edges, edges, strict=True))
 
 
 def lowest(slots: int) -> int:
@@ -61,19 +61,15 @@ def lowest(slots: int) -> int:
 def give(cluster: Cluster, member: Member | None, some: int) -> None:
     """Let a member serve a set of slots, or nobody, whoever has served them so far."""
     for each in cluster.members.values():
-        each.slots &= ~some
+        if shared := each.slots & some:
+            each.slots ^= shared
     if member is not None and some:
         if not member.slots and any(each.replicas for each in cluster.members.values()):
             # Where others have replicas, a master with its first slots may be given one.
             member.flags |= Flag.MIGRATE_TO
         member.slots |= some
-    owners, runs = cluster.owners, ranges(some)
-    if len(runs) > _FEW:
-        for slot in numbers(some):
-            owners[slot] = member
-        return
-    for first, last in runs:
-        owners[first : last + 1] = [member] * (last + 1 - first)
+    for first, last in ranges(some):
+        cluster.owners[first : last + 1] = [member] * (last + 1 - first)
 
 
 def close_all(cluster: Cluster) -> None:

@@ -27,7 +27,7 @@ def covers_all(cluster: Cluster) -> bool:
     """Whether every slot has a master that has not failed."""
     covered = 0
     for member in cluster.members.values():
-        if not member.has_failed:
+        if member.slots and not member.has_failed:
             covered |= member.slots
     return covered == slots.ALL
 

@@ -98,9 +98,10 @@ def active_expire(engine: Engine, budget_keys: int) -> int:
         budget_keys: how many keys may be sampled in this call, in place of Redis' limit on time.
     """
     sampled = expired = 0
-    for _ in range(min(_DATABASES_PER_CALL, len(engine.databases))):
-        database = engine.databases[engine.next_expiring % len(engine.databases)]
-        engine.next_expiring = (engine.next_expiring + 1) % len(engine.databases)
+    databases, first = engine.databases, engine.next_expiring
+    looked = 0
+    for database in (databases[first:] + databases[:first])[:_DATABASES_PER_CALL]:
+        looked += 1
         while database.expires and sampled < budget_keys:
             seen, due = _expire_some(database, min(KEYS_PER_LOOP, budget_keys - sampled))
             sampled += seen
@@ -112,6 +113,7 @@ def active_expire(engine: Engine, budget_keys: int) -> int:
         if sampled >= budget_keys:
             engine.expired_time_cap_reached += 1
             break
+    engine.next_expiring = (first + looked) % len(databases)
     current = expired / sampled if sampled else 0.0
     engine.expired_stale_fraction = current * 0.05 + engine.expired_stale_fraction * 0.95
     return expired

@@ -36,7 +36,8 @@ class Rate:
     def sample(self, total: float, now: float) -> None:
         """Take a sample: the total so far, and the time in seconds."""
         if self._at is not None and now > self._at:
-            self._samples.append(max(total - self._before, 0.0) / (now - self._at))
+            more = total - self._before
+            self._samples.append(more / (now - self._at) if more > 0 else 0.0)
         self._before, self._at = total, now
 
     @property

@@ -7,15 +7,18 @@ follows depends on the kind. Integers are big-endian. The layout is that of `clu
 
 Slots travel as a bit map. Here they are an integer whose bit `n` stands for slot `n`: its own
 operators unite, compare and count sets of slots.
+
+A simulated cluster spends most of its time here. So the values are named tuples, which are made
+several times faster than frozen dataclasses, and the parts that pings repeat are converted once.
 """
 
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
 from enum import IntEnum
 from functools import lru_cache
 from struct import Struct, calcsize
+from typing import NamedTuple
 
 SLOTS = 16384
 NAME_LENGTH = 40
@@ -84,8 +87,7 @@ class ExtensionType(IntEnum):
     HOSTNAME = 0
 
 
-@dataclass(frozen=True, slots=True)
-class Gossip:
+class Gossip(NamedTuple):
     """What a ping, a pong or a meet says of a node that is neither its sender nor its receiver.
 
     Attributes:
@@ -109,8 +111,7 @@ class Gossip:
     plain_port: int = 0
 
 
-@dataclass(frozen=True, slots=True)
-class Header:
+class Header(NamedTuple):
     """What each message tells of its sender.
 
     Attributes:
@@ -142,8 +143,7 @@ class Header:
     marks: int = 0
 
 
-@dataclass(frozen=True, slots=True)
-class Update:
+class Update(NamedTuple):
     """Whose some slots are by a newer configuration: the body of an UPDATE."""
 
     name: str
@@ -151,8 +151,7 @@ class Update:
     slots: int
 
 
-@dataclass(frozen=True, slots=True)
-class Message:
+class Message(NamedTuple):
     """One message.
 
     Attributes:
@@ -186,6 +185,7 @@ class InvalidError(Exception):
 # signature, length, version, port, kind, count, epochs, offset, sender, slots, master, host,
 # extensions, (unused), plain port, bus port, flags, state, marks, (unused)
 _HEADER = Struct(f">4sIHHHHQQQ40s{_SLOT_BYTES}s40s46sH30xHHHBB2x")
+_START = Struct(">4sI")
 _GOSSIP = Struct(">40sII46sHHHHH")
 _EXTENSION = Struct(">IHxx")
 _PUBLISH = Struct(">II")
@@ -214,7 +214,7 @@ assert _offset("40sII46s") == 94  # a gossip entry's port
 _NO_NAME = bytes(NAME_LENGTH)
 _NAME = re.compile(rb"[0-9a-z]{%d}" % NAME_LENGTH)
 _HOST = re.compile(rb"[0-9A-Za-z.:%_-]*")
-_WITH_GOSSIP = frozenset({Kind.PING, Kind.PONG, Kind.MEET})
+_WITH_GOSSIP = {int(kind): kind for kind in (Kind.PING, Kind.PONG, Kind.MEET)}
 _PUBLISHED = frozenset({Kind.PUBLISH, Kind.PUBLISHSHARD})
 _BARE = frozenset({Kind.AUTH_REQUEST, Kind.AUTH_ACK, Kind.MFSTART})
 # Gossip of as many nodes as can be counted, and what later versions put behind it.
@@ -270,6 +270,7 @@ def encode(message: Message) -> bytes:
     return head + body
 
 
+@lru_cache(maxsize=1024)
 def _gossip_entry(entry: Gossip) -> bytes:
     return _GOSSIP.pack(
         entry.name.encode("ascii"),
@@ -284,6 +285,7 @@ def _gossip_entry(entry: Gossip) -> bytes:
     )
 
 
+@lru_cache(maxsize=64)
 def _map(slots: int) -> bytes:
     return slots.to_bytes(_SLOT_BYTES, "little")
 
@@ -310,6 +312,9 @@ class BusReader:
             BusError: the stream is none of the bus.
         """
         buffer = self._buffer
+        is_whole = not buffer and HEADER_BYTES <= len(data) <= MESSAGE_BYTES_MAX
+        if is_whole and _START.unpack_from(data) == (_SIGNATURE, len(data)):
+            return [data]
         buffer += data
         found = []
         while len(buffer) >= 8:
@@ -328,7 +333,7 @@ class BusReader:
 
 def kind_of(data: bytes | bytearray) -> int:
     """What a message says that it is for, before anything else of it is believed."""
-    return int.from_bytes(data[_KIND_AT - 1 : _KIND_AT + 1], "big")
+    return data[_KIND_AT - 1] << 8 | data[_KIND_AT]
 
 
 def decode(data: bytes) -> Message:
@@ -362,22 +367,22 @@ def decode(data: bytes) -> Message:
     if version != _VERSION:
         raise InvalidError(f"Received a message of version {version} of the Cluster bus protocol.")
     header = Header(
-        sender=_name(sender),
-        flags=flags,
-        master=_name(master),
-        slots=int.from_bytes(slots, "little"),
-        current_epoch=current_epoch,
-        config_epoch=config_epoch,
-        offset=offset,
-        host=_host(host),
-        port=port,
-        bus_port=bus_port,
-        plain_port=plain_port,
-        is_ok=not state,
-        marks=marks,
+        _name(sender),
+        flags,
+        _name(master),
+        _slots(slots),
+        current_epoch,
+        config_epoch,
+        offset,
+        _host(host),
+        port,
+        bus_port,
+        plain_port,
+        not state,
+        marks,
     )
     if kind in _WITH_GOSSIP:
-        return _with_gossip(data, Kind(kind), header, count, extensions)
+        return _with_gossip(data, _WITH_GOSSIP[kind], header, count, extensions)
     if kind == Kind.FAIL:
         _check_length(Kind.FAIL, length, HEADER_BYTES + NAME_LENGTH)
         return Message(kind, header, about=_name(data[HEADER_BYTES:]))
@@ -390,9 +395,7 @@ def decode(data: bytes) -> Message:
     if kind == Kind.UPDATE:
         _check_length(Kind.UPDATE, length, HEADER_BYTES + _UPDATE.size)
         epoch, name, owned = _UPDATE.unpack_from(data, HEADER_BYTES)
-        return Message(
-            kind, header, update=Update(_name(name), epoch, int.from_bytes(owned, "little"))
-        )
+        return Message(kind, header, update=Update(_name(name), epoch, _slots(owned)))
     if kind in _BARE:
         _check_length(Kind(kind), length, HEADER_BYTES)
     return Message(kind, header)
@@ -406,21 +409,8 @@ def _with_gossip(data: bytes, kind: Kind, header: Header, count: int, extensions
             f"Received invalid {kind.label} packet with gossip count {count} that exceeds total "
             f"packet length ({length})"
         )
-    gossip = []
-    for entry in _GOSSIP.iter_unpack(data[HEADER_BYTES:ends]):
-        name, ping_sent, pong_received, host, port, bus_port, flags, plain_port, _ = entry
-        gossip.append(
-            Gossip(
-                _name(name),
-                ping_sent,
-                pong_received,
-                _host(host),
-                port,
-                bus_port,
-                flags,
-                plain_port,
-            )
-        )
+    starts = range(HEADER_BYTES, ends, GOSSIP_BYTES)
+    gossip = tuple([_gossip(data[at : at + GOSSIP_BYTES]) for at in starts])
     hostname = ""
     if header.marks & Mark.EXTENSIONS:
         for _ in range(extensions):
@@ -443,7 +433,18 @@ def _with_gossip(data: bytes, kind: Kind, header: Header, count: int, extensions
                 hostname = _host(text)
             ends += size
     _check_length(kind, length, ends)
-    return Message(kind, header, gossip=tuple(gossip), hostname=hostname)
+    return Message(kind, header, gossip, hostname)
+
+
+@lru_cache(maxsize=1024)
+def _gossip(entry: bytes) -> Gossip:
+    name, ping_sent, pong_received, host, *ports_and_flags, _ = _GOSSIP.unpack(entry)
+    return Gossip(_name(name), ping_sent, pong_received, _host(host), *ports_and_flags)
+
+
+@lru_cache(maxsize=64)
+def _slots(bit_map: bytes) -> int:
+    return int.from_bytes(bit_map, "little")
 
 
 def _too_long(kind: Kind, length: int) -> InvalidError:

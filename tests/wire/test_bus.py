@@ -1,6 +1,5 @@
 """Messages of the cluster bus: what is written is read again, and what is damaged is refused."""
 
-from dataclasses import replace
 from random import Random
 
 import pytest
@@ -35,15 +34,15 @@ HEADER = Header(
 )
 GOSSIP = Gossip("b" * 40, 1, 2, "10.0.0.2", 7002, 17002, Flag.REPLICA | Flag.PFAIL)
 MESSAGES = [
-    Message(Kind.PING, HEADER, gossip=(GOSSIP, replace(GOSSIP, name="c" * 40))),
+    Message(Kind.PING, HEADER, gossip=(GOSSIP, GOSSIP._replace(name="c" * 40))),
     Message(Kind.PONG, HEADER),
     Message(
-        Kind.MEET, replace(HEADER, marks=Mark.EXTENSIONS), gossip=(GOSSIP,), hostname="db.example"
+        Kind.MEET, HEADER._replace(marks=Mark.EXTENSIONS), gossip=(GOSSIP,), hostname="db.example"
     ),
     Message(Kind.FAIL, HEADER, about="d" * 40),
     Message(Kind.PUBLISH, HEADER, channel=b"news", payload=b"\0\r\n"),
     Message(Kind.PUBLISHSHARD, HEADER, channel=b"", payload=b"x"),
-    Message(Kind.AUTH_REQUEST, replace(HEADER, marks=Mark.FORCE_ACK, master="e" * 40)),
+    Message(Kind.AUTH_REQUEST, HEADER._replace(marks=Mark.FORCE_ACK, master="e" * 40)),
     Message(Kind.AUTH_ACK, HEADER),
     Message(Kind.MFSTART, HEADER),
     Message(Kind.UPDATE, HEADER, update=Update("f" * 40, 9, 1 << 100)),

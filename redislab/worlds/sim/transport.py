@@ -37,6 +37,7 @@ if TYPE_CHECKING:
 READ_BYTES_MAX = 256 * 1024
 
 _FIN = object()
+_BYTES = (bytes, bytearray, memoryview)
 
 
 def connect_pair(
@@ -118,7 +119,7 @@ class SimTransport(_FlowControlMixin):
 
     def write(self, data: bytes | bytearray | memoryview) -> None:
         """Send bytes, or buffer what the window has no room for."""
-        if not isinstance(data, bytes | bytearray | memoryview):
+        if not isinstance(data, _BYTES):
             raise TypeError(f"data is bytes, bytearray or memoryview, not {type(data).__name__}")
         if self._eof_written:
             raise RuntimeError("Cannot call write() after write_eof()")
