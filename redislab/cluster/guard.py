@@ -49,6 +49,8 @@ class Guard:
 
     def __init__(self, node: ClusterNode) -> None:
         self._node = node
+        self._keyless = frozenset(each.name for each in node.entries if not has_keys(each.fact))
+        self._keyless -= _CHANNELS
 
     def check(self, client: Client, entry: Entry, args: list[bytes]) -> None:
         """Raise where a client is to go instead.
@@ -68,7 +70,9 @@ class Guard:
             raise RedirectError(self._words(found, client))
 
     def _is_at_home(self, entry: Entry, args: list[bytes], asking: bool) -> bool:
-        """Whether a request with one key is served here without further questions."""
+        """Whether a request with one key at most is served here without further questions."""
+        if entry.name in self._keyless:
+            return True
         cluster = self._node.cluster
         if not cluster.is_ok or entry.name not in self._node.one_key:
             return False
@@ -132,7 +136,7 @@ class Guard:
     def _keys(self, entry: Entry, args: list[bytes]) -> list[bytes]:
         if entry.name in _CHANNELS:
             return args[1:2] if entry.name == "spublish" else args[1:]
-        if not has_keys(entry.fact):
+        if entry.name in self._keyless:
             return []
         return [args[at] for at, _ in find_keys(entry.fact, args)]
 

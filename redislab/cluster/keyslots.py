@@ -6,9 +6,12 @@ made when it is asked for, and kept up to date as long as somebody goes on askin
 
 from __future__ import annotations
 
+from collections import defaultdict
+from itertools import islice
 from typing import TYPE_CHECKING
 
 from redislab.cluster.slots import key_slot
+from redislab.engine.keyspace import REPLACED
 
 if TYPE_CHECKING:
     from redislab.engine.keyspace import Keyspace
@@ -26,14 +29,11 @@ class KeySlots:
         self._values: object = None
         self._asked_at = 0.0
 
-    def keys(self, slot: int) -> list[bytes]:
-        """The keys of a slot, the newest first, as Redis lists them."""
+    def keys(self, slot: int, most: int | None = None) -> list[bytes]:
+        """The keys of a slot, or `most` of them, the newest first, as Redis lists them."""
         database = self._node.engine.databases[0]
-        found = self._index(database).get(slot, {})
-        gone = [key for key in found if key not in database.values]
-        for key in gone:
-            del found[key]
-        return list(reversed(found))
+        found, values = self._index(database).get(slot, {}), database.values
+        return list(islice(filter(values.__contains__, reversed(found)), most))
 
     def count(self, slot: int) -> int:
         """How many keys a slot has."""
@@ -50,14 +50,20 @@ class KeySlots:
             if self._slots is None:
                 self._node.engine.observers.append(self._changed)
                 self._node.call_later(KEPT_SECONDS, self._forget)
-            self._slots, self._values = {}, database.values
+            self._slots, self._values = defaultdict(dict), database.values
             for key in database.values:
-                self._slots.setdefault(key_slot(key), {})[key] = None
+                self._slots[key_slot(key)][key] = None
         return self._slots
 
-    def _changed(self, database: Keyspace, _event: bytes, key: bytes) -> None:
-        if self._slots is not None and database.index == 0:
-            self._slots.setdefault(key_slot(key), {}).setdefault(key)
+    def _changed(self, database: Keyspace, event: bytes, key: bytes) -> None:
+        if self._slots is None or database.index:
+            return
+        if event == REPLACED:
+            self._values = None  # all keys go or come: begin anew at the next question
+        elif key in database.values:
+            self._slots[key_slot(key)][key] = None
+        else:
+            self._slots[key_slot(key)].pop(key, None)
 
     def _forget(self) -> None:
         """Nobody has asked for a while."""

@@ -31,10 +31,9 @@ if TYPE_CHECKING:
     from redislab.server.environment import Claim, Environment
 
 _PORT_MAX = 65535
-_KNOWN_MOST = 4096
 _HANDOVER = "failover"
 _LINK_BYTES = 1096  # of a connection of Redis at rest
-_MOVED = "restore-asking"
+_MOVED = b"restore-asking"
 
 
 class ClusterNode(Node):
@@ -60,14 +59,13 @@ class ClusterNode(Node):
         self.membership = Membership(self, Cluster(myself))
         self.key_slots = KeySlots(self)
         self._nodes_file: Claim | None = None
-        self._known_slots: dict[bytes, int] = {}  # of keys that were asked for not long ago
         self.asking: dict[Client, None] = {}
         self.readers: dict[Client, None] = {}
         self.guard = self.router = Guard(self)
         self.serves_at_once = self._serves_at_once
         self.one_key = frozenset(each.name for each in self.entries if _has_one_key(each))
         # What MIGRATE sends comes in great numbers when slots move.
-        moved = {name: each for name, each in self.commands.items() if each.name == _MOVED}
+        moved = {name: each for name, each in self.commands.items() if each.fact.name == _MOVED}
         quick = self._quick | moved | {name.upper(): each for name, each in moved.items()}
         self._quick = {name: each for name, each in quick.items() if _has_one_key(each)}
         self._quick_reads = {name: each for name, each in self._quick.items() if not each.writes}
@@ -242,15 +240,10 @@ class ClusterNode(Node):
 
     def _serves_at_once(self, args: list[bytes]) -> bool:
         """Whether a key lies in a slot of this node that is not on its way, or comes with it."""
-        cluster, known = self.membership.cluster, self._known_slots
-        slot = known.get(args[1])
-        if slot is None:
-            if len(known) == _KNOWN_MOST:
-                known.clear()
-            slot = known[args[1]] = slots.key_slot(args[1])
+        cluster, slot = self.membership.cluster, slots.key_slot(args[1])
         if cluster.owners[slot] is cluster.myself:
             return cluster.is_ok and slot not in cluster.migrating
-        return cluster.is_ok and slot in cluster.importing and args[0].lower() == _MOVED.encode()
+        return cluster.is_ok and slot in cluster.importing and args[0].lower() == _MOVED
 
     # -- what the membership asks (`ClusterHost`) ------------------------------------------------
 

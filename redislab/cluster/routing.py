@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 from redislab.cluster.slots import key_slot
 
@@ -24,8 +24,7 @@ DOWN_FOR_WRITES = "CLUSTERDOWN The cluster is down and only accepts read command
 NOT_SERVED = "CLUSTERDOWN Hash slot not served"
 
 
-@dataclass(frozen=True, slots=True)
-class Request:
+class Request(NamedTuple):
     """What matters of a request.
 
     Attributes:
@@ -45,8 +44,7 @@ class Request:
     moves_keys: bool = False
 
 
-@dataclass(frozen=True, slots=True)
-class Rules:
+class Rules(NamedTuple):
     """What a node serves while the cluster is down."""
 
     reads_when_down: bool = False
@@ -88,7 +86,7 @@ def route(
     owner, myself = cluster.owners[slot], cluster.myself
     if owner is None:
         return NOT_SERVED
-    if any(key_slot(key) != slot for key in request.keys[1:]):
+    if any(map(slot.__ne__, map(key_slot, request.keys[1:]))):
         return CROSSSLOT
     if not cluster.is_ok:
         refused = _refused_when_down(request, rules)

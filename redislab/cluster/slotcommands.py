@@ -5,6 +5,7 @@ Follows `clusterCommand` in `src/cluster.c` of Redis 7.0.
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
@@ -198,7 +199,7 @@ def get_keys(c: Client, args: list[bytes]) -> Reply:
     slot, most = parse_int(args[2]), parse_int(args[3])
     if not 0 <= slot < SLOTS or most < 0:
         raise CommandError("ERR Invalid slot or number of keys")
-    return bulks(node_of(c).key_slots.keys(slot)[:most])
+    return bulks(node_of(c).key_slots.keys(slot, min(most, sys.maxsize)))
 
 
 # -- who serves them -------------------------------------------------------------------------------

@@ -25,6 +25,7 @@ BUSY_KEY = "BUSYKEY Target key name already exists."
 UNSOUND = "ERR DUMP payload version or checksum are wrong"
 BAD_FORMAT = "ERR Bad data format"
 _FREQUENCY_MAX = 255
+_STRING = bytes((Type.STRING,))
 
 
 # -- payloads -----------------------------------------------------------------------------------
@@ -32,6 +33,8 @@ _FREQUENCY_MAX = 255
 
 def dump_value(engine: Engine, value: Any) -> bytes:
     """The payload of a value, as DUMP answers it and MIGRATE sends it."""
+    if type(value) is bytes:
+        return seal(_STRING + writing(engine.compress)(value))
     kind, body = encode(value, writing(engine.compress), engine.limits)
     return seal(bytes((kind,)) + b"".join(body))
 
@@ -68,16 +71,16 @@ def dump(c: Caller, args: list[bytes]) -> Reply:
 @command("restore", "restore-asking")
 def restore(c: Caller, args: list[bytes]) -> Reply:
     """RESTORE key ttl payload [REPLACE] [ABSTTL] [IDLETIME seconds] [FREQ frequency]."""
-    options = _parse_options(args)
+    options = _parse_options(args) if len(args) > 4 else _NO_OPTIONS
     db, key = c.db, args[1]
     if not options.replace and db.lookup(key) is not None:
         raise CommandError(BUSY_KEY)
-    ttl_ms = parse_int(args[2])
+    ttl_ms = 0 if args[2] == b"0" else parse_int(args[2])
     if ttl_ms < 0:
         raise CommandError("ERR Invalid TTL value, must be >= 0")
     value = load_value(c, key, args[3])
     deleted = options.replace and db.remove(key)
-    at_ms = _expiry(c, ttl_ms, absolute=options.absolute)
+    at_ms = _expiry(c, ttl_ms, absolute=options.absolute) if ttl_ms else None
     if at_ms is not None and c.engine.expires_by_itself and at_ms <= c.engine.now_ms():
         if deleted:
             db.changed(key, b"del")
@@ -103,9 +106,12 @@ class _Options(NamedTuple):
     frequency: int | None = None
 
 
+_NO_OPTIONS = _Options()
+
+
 def _parse_options(args: list[bytes]) -> _Options:
     """The options; IDLETIME and FREQ exclude each other."""
-    options = _Options()
+    options = _NO_OPTIONS
     words = iter(args[4:])
     for word in words:
         match word.lower():
@@ -133,9 +139,9 @@ def _number(words: Iterator[bytes]) -> int:
     return parse_int(word)
 
 
-def _expiry(c: Caller, ttl_ms: int, *, absolute: bool) -> int | None:
+def _expiry(c: Caller, ttl_ms: int, *, absolute: bool) -> int:
     """When the key is to expire, in milliseconds since the epoch; a sum is one of 64 bits in C."""
-    if not ttl_ms or absolute:
-        return ttl_ms or None
+    if absolute:
+        return ttl_ms
     at_ms = ttl_ms + c.engine.now_ms()
     return at_ms if at_ms <= INT64_MAX else at_ms - INT64_MAX + INT64_MIN - 1

@@ -8,9 +8,9 @@ Redis 7.0; `migratesockets.py` has the connections.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Coroutine
-from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, NamedTuple
 
 from redislab.engine.dump import dump_value
 from redislab.engine.errors import CommandError, syntax_error
@@ -19,7 +19,7 @@ from redislab.engine.table import Reply as Answer
 from redislab.server.arguments import integer_argument
 from redislab.server.migratesockets import BrokenError
 from redislab.server.persistence.disk import in_background
-from redislab.wire.resp import OK, bulks, error, simple
+from redislab.wire.resp import OK, bulk, bulks, error, simple
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
@@ -35,8 +35,7 @@ _UNREACHABLE = "IOERR error or timeout {}"
 _PAUSE = "migrate"
 
 
-@dataclass(frozen=True, slots=True)
-class Migration:
+class Migration(NamedTuple):
     """What a MIGRATE asks for.
 
     Attributes:
@@ -64,6 +63,8 @@ def migrate(c: Client, args: list[bytes]) -> Answer:
         raise CommandError(_CANNOT_WAIT)
     node, now = c.node, c.engine.now_ms()
     restore = b"RESTORE-ASKING" if node.mode == "cluster" else b"RESTORE"
+    head = b"*%d\r\n%b" % (4 + migration.replace, bulk(restore))
+    request = head + b"$%d\r\n%b\r\n" * 3 + (bulk(b"REPLACE") if migration.replace else b"")
     moving: list[bytes] = []
     restores: list[bytes] = []
     for key in migration.keys:
@@ -71,13 +72,14 @@ def migrate(c: Client, args: list[bytes]) -> Answer:
         if value is None:
             continue
         at = c.db.expires.get(key)
-        ttl = 0 if at is None else max(at - now, 1)
-        more = (b"REPLACE",) if migration.replace else ()
+        ttl = b"0" if at is None else b"%d" % max(at - now, 1)
+        payload = dump_value(c.engine, value)
         moving.append(key)
-        restores.append(bulks((restore, key, b"%d" % ttl, dump_value(c.engine, value), *more)))
+        restores.append(request % (len(key), key, len(ttl), ttl, len(payload), payload))
     if not moving:
         return simple(b"NOKEY")
-    node.pause(2 * migration.timeout_s + 1, "all", _PAUSE)
+    # However long it takes: a write between the copy and the deletion would be lost.
+    node.pause(math.inf, "all", _PAUSE)
     work = _transfer(node, migration, moving, restores)
     if c.deny_blocking:
         try:
@@ -142,8 +144,7 @@ def _parse(args: list[bytes]) -> Migration:
     )
 
 
-@dataclass(frozen=True, slots=True)
-class Outcome:
+class Outcome(NamedTuple):
     """What came of a migration: the keys that the target has taken, and an error or nothing."""
 
     moved: tuple[bytes, ...]
@@ -177,18 +178,18 @@ async def _transfer(
             if may_retry and not failed.timed_out and len(replies) <= len(head):
                 continue
         break
-    refusals = [reply for reply in replies[: len(head)] if reply.is_error]
+    said = [reply for reply in replies if reply[:1] == b"-"]
     answers = replies[len(head) :]
-    moved = [
-        key
-        for key, reply in zip(keys, answers, strict=False)
-        if not refusals and not reply.is_error
-    ]
-    said = [*refusals, *(reply for reply in answers if reply.is_error)]
+    if not said:
+        moved = keys[: len(answers)]
+    elif said[0] in replies[: len(head)]:
+        moved = []
+    else:
+        moved = [key for key, reply in zip(keys, answers, strict=False) if reply[:1] != b"-"]
     socket.database = -1 if said else migration.database
     failure = ""
     if said and answers:
-        text = (said[0].text or b"").decode("utf-8", "replace")
+        text = said[0][1:].decode("utf-8", "replace")
         failure = f"ERR Target instance replied with error: {text}"
     elif broken is not None:
         failure = _UNREACHABLE.format(f"{broken.doing} to target instance")  # sic

@@ -10,10 +10,9 @@ from __future__ import annotations
 import asyncio
 import errno
 import os
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from redislab.wire.rdb.report import leading_integer
-from redislab.wire.replies import Reply, ReplyParser
 
 if TYPE_CHECKING:
     from redislab.server.node import Node
@@ -21,7 +20,7 @@ if TYPE_CHECKING:
 _SOCKETS_MAX = 64
 _KEPT_S = 10
 _LOOK_S = 1.0
-_READ_BYTES = 64 * 1024
+_LINE_BYTES_MAX = 1023  # of a reply; Redis reads no more of it
 
 
 class BrokenError(Exception):
@@ -33,56 +32,87 @@ class BrokenError(Exception):
         replies: what it had answered before.
     """
 
-    def __init__(self, doing: str, replies: list[Reply], *, timed_out: bool) -> None:
+    def __init__(self, doing: str, replies: list[bytes], *, timed_out: bool) -> None:
         super().__init__(doing)
         self.doing = doing
         self.replies = replies
         self.timed_out = timed_out
 
 
-class MigrateSocket:
-    """A connection to a target.
+class MigrateSocket(asyncio.Protocol):
+    """A connection to a target. As in Redis, each line that comes back is taken for a reply.
 
     Attributes:
         database: the one that is selected there; -1 where that is not known.
         used: when it was used last, in seconds since the epoch.
     """
 
-    def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+    def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self.database = -1
         self.used = 0
-        self._reader, self._writer = reader, writer
-        self._parser = ReplyParser()
+        self._loop = loop
+        self._lines: list[bytes] = []
+        self._rest = b""
+        self._has_ended = False
+        self._news: asyncio.Future[bool] | None = None
 
-    async def exchange(self, requests: list[bytes], timeout_s: float) -> list[Reply]:
-        """Send requests, and read a reply to each.
+    async def exchange(self, requests: list[bytes], timeout_s: float) -> list[bytes]:
+        """Send requests, and read a reply to each: a line without its end.
+
+        The timeout is for silence. A large key may take longer, as long as its bytes keep leaving.
 
         Raises:
             BrokenError: not all replies came.
         """
-        replies: list[Reply] = []
-        doing = "writing"
-        try:
-            self._writer.write(b"".join(requests))
-            if self._writer.transport.get_write_buffer_size():
-                async with asyncio.timeout(timeout_s):
-                    await self._writer.drain()
-            doing = "reading"
-            while len(replies) < len(requests):
-                async with asyncio.timeout(timeout_s):
-                    data = await self._reader.read(_READ_BYTES)
-                if not data:
-                    raise BrokenError(doing, replies, timed_out=False)
-                replies += self._parser.feed(data)
-        except TimeoutError:
-            raise BrokenError(doing, replies, timed_out=True) from None
-        except OSError:
-            raise BrokenError(doing, replies, timed_out=False) from None
+        transport, wanted = self._transport, len(requests)
+        if not transport.is_closing():
+            transport.write(b"".join(requests))
+        unsent = 0
+        while len(self._lines) < wanted:
+            if not self._has_ended:
+                unsent = transport.get_write_buffer_size()
+                if await self._hears(timeout_s) or transport.get_write_buffer_size() < unsent:
+                    continue
+            doing = "writing" if unsent else "reading"
+            raise BrokenError(doing, self._lines, timed_out=not self._has_ended)
+        replies, self._lines = self._lines[:wanted], []
         return replies
 
     def close(self) -> None:
-        """End it."""
-        self._writer.close()
+        """End it; what has not left yet is of no use any more."""
+        if self._transport.get_write_buffer_size():
+            self._transport.abort()
+        else:
+            self._transport.close()
+
+    def connection_made(self, transport: asyncio.BaseTransport) -> None:
+        """The target has taken the connection."""
+        self._transport = cast("asyncio.Transport", transport)
+
+    def data_received(self, data: bytes) -> None:
+        """Replies, or a part of one."""
+        *lines, rest = (self._rest + data).replace(b"\r\n", b"\n").split(b"\n")
+        self._lines += lines
+        self._rest = rest[:_LINE_BYTES_MAX]
+        self._wake(heard=True)
+
+    def connection_lost(self, exc: Exception | None) -> None:
+        """It has ended."""
+        self._has_ended = True
+        self._wake(heard=True)
+
+    async def _hears(self, timeout_s: float) -> bool:
+        """Whether anything comes in time, be it the end of the connection."""
+        self._news = self._loop.create_future()
+        timer = self._loop.call_later(timeout_s, self._wake)
+        try:
+            return await self._news
+        finally:
+            timer.cancel()
+
+    def _wake(self, *, heard: bool = False) -> None:
+        if self._news is not None and not self._news.done():
+            self._news.set_result(heard)
 
 
 def _port(text: bytes) -> int:
@@ -115,13 +145,14 @@ class MigrateSockets:
             if len(self._sockets) >= _SOCKETS_MAX:
                 self.drop(*self.node.random.choice(list(self._sockets)))
             source = self.node.config.bind_source_addr
-            connecting = asyncio.open_connection(
+            connecting = self.node.loop.create_connection(
+                lambda: MigrateSocket(self.node.loop),
                 host.decode("utf-8", "surrogateescape"),
                 _port(port),
                 local_addr=(source, 0) if source else None,
                 ssl=self.node.tls.outgoing(wanted=self.node.config.tls_cluster),
             )
-            found = MigrateSocket(*await asyncio.wait_for(connecting, timeout_s))
+            _, found = await asyncio.wait_for(connecting, timeout_s)
             if not self._sockets:
                 self.node.call_later(_LOOK_S, self._close_old)
             self._sockets[host, port] = found

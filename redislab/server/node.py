@@ -9,6 +9,7 @@ periodic work of Redis' `serverCron` (`src/server.c` of Redis 7.0) is in `cron.p
 from __future__ import annotations
 
 import asyncio
+import math
 import traceback
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, ClassVar, Protocol
@@ -487,7 +488,8 @@ class Node:
             ends = max(ends, before[1])
         self.pauses[why] = mode, ends
         self.replication.follow_state()
-        self.call_later(ends - self.loop_time(), self._check_pauses)
+        if ends < math.inf:
+            self.call_later(ends - self.loop_time(), self._check_pauses)
 
     def unpause(self, why: str = "client") -> None:
         """End a pause."""

@@ -36,7 +36,10 @@ BULK_MAX_DEFAULT: Final = 512 * 1024 * 1024
 _MANY_ARGUMENTS = re.compile(rb"\*[0-9]{6}").search
 # As in `has_other_types`. A map has line ends to spare, which can make up for one that is missing
 # before it: it need not be at the beginning of a line.
-_OTHER_TYPE = re.compile(rb"\n[=~>]|[%|][0-9]+\r").search
+# Each begins with one fixed byte, which is searched for much faster than one of several.
+_OTHER_LINE = re.compile(rb"\n[=~>]").search
+_MAP = re.compile(rb"%[0-9]+\r").search
+_ATTRIBUTE = re.compile(rb"\|[0-9]+\r").search
 # Inline requests without a quote or a rare kind of space: plain splitting reads them right.
 _PLAIN_INLINE = re.compile(rb"(?:[\w :.,/@=+\-]*+\r?\n)++").fullmatch
 # A number, as no request has one: a reader that gives it back has come to the end of a chunk.
@@ -59,8 +62,11 @@ def has_other_types(data: bytes) -> bool:
     Verbatim strings, sets, maps, pushes and attributes have as many line ends as bulk strings and
     arrays. Their signs are numbers here, which are found ten times sooner than bytes are.
     """
-    is_there = 0x3D in data or 0x7E in data or 0x25 in data or 0x3E in data or 0x7C in data
-    return is_there and _OTHER_TYPE(data) is not None
+    if (0x3D in data or 0x7E in data or 0x3E in data) and _OTHER_LINE(data):
+        return True
+    if 0x25 in data and _MAP(data):
+        return True
+    return 0x7C in data and _ATTRIBUTE(data) is not None
 
 
 class ProtocolError(Exception):
@@ -217,7 +223,7 @@ class RequestParser:
         if (
             not at_end
             or has_other_types(data)
-            or b"\r\0" in payload
+            or (0x0D in payload and b"\r\0" in payload)
             or data.count(b"$") != len(arguments) + payload.count(b"$")
             or data.count(b"\r\n") != len(commands) + 2 * len(arguments) + payload.count(b"\r\n")
             or not all(commands)

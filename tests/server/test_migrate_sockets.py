@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+import asyncio
+from random import Random
+
 from redislab import ReplicationLab
 
 
@@ -34,3 +37,26 @@ def test_a_connection_is_kept_for_ten_seconds():
         lab.kill(source)
         lab.run_for(1)
         assert moving() == 0
+
+
+def test_a_write_waits_for_a_key_that_takes_longer_than_the_timeout():
+    with ReplicationLab("sim", replicas=1, seed=7) as lab:
+        source, target = lab.nodes.values()
+        lab.promote(target)
+        large = Random(1).randbytes(4_000_000)
+        lab.client(source).set("k", large)
+        lab.delay(source, target, 0.1)  # a window of 256 kB for each round trip
+        mover, writer = (lab.async_client(source, socket_timeout=None) for _ in range(2))
+
+        async def write() -> None:
+            await asyncio.sleep(0.1)
+            await writer.set("k", "new")
+
+        async def both() -> None:
+            await asyncio.gather(mover.migrate(target.host, target.port, "k", 0, 500), write())
+
+        began = lab.now
+        lab.run(both())
+        assert lab.now - began > 3
+        assert lab.client(target).get("k") == large
+        assert lab.client(source).get("k") == b"new"

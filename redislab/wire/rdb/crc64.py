@@ -16,9 +16,13 @@ The checksum is reflected: bit 0 of a block, read as a little-endian integer, is
 
 from __future__ import annotations
 
+from functools import cache, reduce
+from operator import getitem, xor
+
 _POLYNOMIAL = 0x95AC9329AC4BC9B5  # x**64 left out, x**63 in bit 0
 _TABLE_BYTES = 320  # a remainder as short as this is left to the table
 _BLOCK_BYTES = 1 << 17
+_SHORT_BYTES = 64
 
 # Exponents of multiples of the polynomial, falling; tests/wire/rdb divides them.
 MULTIPLES = (
@@ -29,6 +33,8 @@ MULTIPLES = (
 
 def crc64(data: bytes, before: int = 0) -> int:
     """The checksum of some bytes, going on from the checksum of those before them."""
+    if len(data) <= _SHORT_BYTES and not before:
+        return reduce(xor, map(getitem, _by_place(len(data)), data), 0)
     for start in range(0, len(data), _BLOCK_BYTES):
         block = data[start : start + _BLOCK_BYTES] if len(data) > _BLOCK_BYTES else data
         if len(block) > _TABLE_BYTES:
@@ -38,6 +44,19 @@ def crc64(data: bytes, before: int = 0) -> int:
         for byte in block:
             before = table[(before ^ byte) & 0xFF] ^ before >> 8
     return before
+
+
+@cache
+def _by_place(size: int) -> tuple[tuple[int, ...], ...]:
+    """For each place in so many bytes, what each byte there adds to the checksum.
+
+    The checksum is linear. So that of a short value, as MIGRATE sends them by the thousand, is the
+    XOR of one entry a byte, and needs no loop in Python.
+    """
+    if size <= 1:
+        return (_TABLE,) * size
+    later = _by_place(size - 1)
+    return (tuple(_TABLE[each & 0xFF] ^ each >> 8 for each in later[0]), *later)
 
 
 def _fold(data: bytes, before: int) -> bytes:

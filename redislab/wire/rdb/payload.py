@@ -7,6 +7,7 @@ RDB in two bytes and the checksum of all before in eight, little-endian both.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable
+from struct import Struct
 from typing import Any, TypeVar
 
 from redislab.wire.rdb.crc64 import crc64
@@ -22,12 +23,16 @@ FOOTER_BYTES = _VERSION_BYTES + _CHECKSUM_BYTES
 # The length of a string has two bits that say how long itself is, and they are 0 for a short one.
 _SHORT_MAX = (1 << 6) + 2 + FOOTER_BYTES
 
+_FOOTER = Struct("<HQ")
+_OUR_VERSION = VERSION.to_bytes(_VERSION_BYTES, "little")
+_STRING = Type.STRING
+
 T = TypeVar("T")
 
 
 def seal(body: bytes) -> bytes:
     """A payload: the body with its footer."""
-    body += VERSION.to_bytes(_VERSION_BYTES, "little")
+    body += _OUR_VERSION
     return body + crc64(body).to_bytes(_CHECKSUM_BYTES, "little")
 
 
@@ -35,10 +40,9 @@ def is_sound(payload: bytes) -> bool:
     """Whether the footer is one of a version that is read here, with the right checksum."""
     if len(payload) < FOOTER_BYTES:
         return False
-    body, found = payload[:-_CHECKSUM_BYTES], payload[-_CHECKSUM_BYTES:]
-    version = int.from_bytes(body[-_VERSION_BYTES:], "little")
+    version, checksum = _FOOTER.unpack_from(payload, -FOOTER_BYTES)
     is_known = version <= NEWEST or version in VALKEY_VERSIONS
-    return is_known and crc64(body) == int.from_bytes(found, "little")
+    return is_known and crc64(payload[:-_CHECKSUM_BYTES]) == checksum
 
 
 def read_value(payload: bytes) -> tuple[int, Any]:
@@ -51,8 +55,8 @@ def read_value(payload: bytes) -> tuple[int, Any]:
         UnsupportedError: the value is one that only later servers have.
         RdbError: the payload is damaged, or there is no value in it.
     """
-    if payload[0] == Type.STRING and payload[1] + 2 + FOOTER_BYTES == len(payload) < _SHORT_MAX:
-        return Type.STRING, payload[2:-FOOTER_BYTES]  # a short string, as most values are
+    if payload[0] == _STRING and payload[1] + 2 + FOOTER_BYTES == len(payload) < _SHORT_MAX:
+        return _STRING, payload[2:-FOOTER_BYTES]  # a short string, as most values are
     return _run(payload, _value)
 
 

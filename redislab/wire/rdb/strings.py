@@ -8,6 +8,7 @@ LZF. What reads returns what it found and where that ends, as `feed.py` has it.
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator
+from functools import lru_cache
 from itertools import pairwise
 from struct import Struct
 
@@ -179,6 +180,7 @@ def string(text: bytes) -> bytes:
     return length(size) + text
 
 
+@lru_cache(maxsize=4)
 def writing(compress: Compress | None) -> WriteString:
     """What writes a string: with something that compresses a longer one where it makes it shorter.
 
