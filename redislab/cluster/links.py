@@ -86,9 +86,6 @@ class Links:
                     f"Connection with Node {member.name} at {member.host}:{member.bus_port} "
                     f"failed: {failure.strerror or failure}"
                 )
-                # Without a connection no ping is sent, and one that waits is how a failure is seen.
-                if not member.ping_sent:
-                    member.ping_sent = host.now_ms()
                 self.lost(link)
 
         link.dialing = host.loop.create_task(dial())

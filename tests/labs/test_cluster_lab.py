@@ -125,3 +125,19 @@ def test_a_run_can_be_had_again():
         with ClusterLab.from_scenario(told) as again:
             assert again.now == lab.now
             assert list(again.events) == list(lab.events)
+
+
+@pytest.mark.parametrize("world", WORLDS)
+def test_a_refused_connection_does_not_start_the_timeout(world):
+    """Only a ping does, and with so long a timeout each node sends one a second."""
+    with ClusterLab(masters=6, replicas=0, node_timeout_ms=60_000, world=world) as lab:
+        asker, *dead = lab.nodes
+        for name in dead:
+            lab.kill(name)
+
+        def pinged() -> list[int]:
+            rows = map(str.split, lab.tell(asker, "NODES").splitlines())
+            return sorted(int(row[4]) for row in rows if "myself" not in row[2] and row[4] != "0")
+
+        lab.wait_until(lambda _: len(pinged()) >= 3, 120)
+        assert pinged()[2] - pinged()[0] > 1500
