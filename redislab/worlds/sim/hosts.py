@@ -13,6 +13,7 @@ another time) need.
 from __future__ import annotations
 
 import asyncio
+import math
 from contextvars import Context, ContextVar, copy_context
 from typing import TYPE_CHECKING, Literal
 
@@ -43,7 +44,11 @@ class HostClock:
 
     def true(self, local: float) -> float:
         """The true time at which the clock will show `local`."""
-        return self._true + (local - self._local) / self.rate
+        true = self._true + (local - self._local) / self.rate
+        # Never early by rounding: who then waits for the rest would do so forever, at one instant.
+        while self.local(true) < local:
+            true += math.ulp(max(abs(true), abs(local), abs(self._local), self._true))
+        return true
 
     def adjust(self, now: float, *, rate: float | None = None, jump: float = 0.0) -> None:
         """From the true time `now` on, run at another rate, or jump ahead by some seconds.

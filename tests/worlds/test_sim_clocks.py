@@ -1,0 +1,14 @@
+"""Clocks of hosts that run fast, slow, or were set."""
+
+from random import Random
+
+from redislab.worlds.sim.hosts import HostClock
+
+
+def test_a_timer_never_goes_off_before_its_clock_shows_the_time():
+    random = Random(1)
+    for _ in range(2000):
+        clock, now = HostClock(), random.uniform(0, 600)
+        clock.adjust(now, rate=random.uniform(0.95, 1.05), jump=random.uniform(-60, 60))
+        due = clock.local(now) + random.uniform(0, 10)
+        assert 0 <= clock.local(clock.true(due)) - due < 1e-9
