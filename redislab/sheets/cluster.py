@@ -152,18 +152,24 @@ def _deaths_numbers(draw: Draw) -> Numbers:
 
 def _deaths(numbers: Numbers) -> Solved:
     masters, dead = numbers["masters"], numbers["dead"]
+    left = masters - sum(int(name.partition("-")[2]) <= masters for name in dead)
+    has_gap = len(dead) > masters - left  # a replica has died with its master
+    answer = "no majority" if left <= masters // 2 else "gap" if has_gap else "served"
     with ClusterLab(
         masters=masters, seed=numbers["_seed"], node_timeout_ms=numbers["timeout_ms"]
     ) as lab:
         for name in dead:
             lab.kill(name)
-        lab.run_for(2 * numbers["timeout_ms"] / 1000 + 3)
+        timeout = numbers["timeout_ms"] / 1000
+        lab.run_for(2 * timeout + 3)
+        if answer == "served":  # two replicas may have split the votes, and stand again
+            lab.wait_until(lambda now: now.ok, 20 * timeout, every=timeout)
         now = lab.snapshot()
         alive = next(name for name in lab.nodes if name not in dead)
         marked = re.search(r"[ ,]fail[ ,]", lab.cli("CLUSTER NODES", alive))
-    left = masters - sum(int(name.partition("-")[2]) <= masters for name in dead)
     return Solved(
-        answer="served" if now.ok else "gap" if marked else "no majority",
+        answer=answer,
+        seen="served" if now.ok else "gap" if marked else "no majority",
         why=f"{left} of {masters} masters are left, and {masters // 2 + 1} are a majority. Only a "
         "majority can declare a node dead and elect its replica. A slot whose master and replica "
         "are both dead is gone.",
