@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from redislab.server.environment import Claim, Environment
 
 _PORT_MAX = 65535
+_KNOWN_MOST = 4096
 _HANDOVER = "failover"
 _LINK_BYTES = 1096  # of a connection of Redis at rest
 _MOVED = b"restore-asking"
@@ -59,6 +60,7 @@ class ClusterNode(Node):
         self.membership = Membership(self, Cluster(myself))
         self.key_slots = KeySlots(self)
         self._nodes_file: Claim | None = None
+        self._known_slots: dict[bytes, int] = {}  # of keys that were asked for not long ago
         self.asking: dict[Client, None] = {}
         self.readers: dict[Client, None] = {}
         self.guard = self.router = Guard(self)
@@ -118,7 +120,8 @@ class ClusterNode(Node):
     def _wake(self) -> None:
         super()._wake()
         if not self.asleep:
-            self.membership.links.resume()
+            # Who the node stood still for has the reply before any news can change its role.
+            self.loop.call_soon(self.membership.links.resume)
 
     def _end(self) -> None:
         self.membership.links.stop()
@@ -240,7 +243,12 @@ class ClusterNode(Node):
 
     def _serves_at_once(self, args: list[bytes]) -> bool:
         """Whether a key lies in a slot of this node that is not on its way, or comes with it."""
-        cluster, slot = self.membership.cluster, slots.key_slot(args[1])
+        cluster, known = self.membership.cluster, self._known_slots
+        slot = known.get(args[1])
+        if slot is None:
+            if len(known) == _KNOWN_MOST:
+                known.clear()
+            slot = known[args[1]] = slots.key_slot(args[1])
         if cluster.owners[slot] is cluster.myself:
             return cluster.is_ok and slot not in cluster.migrating
         return cluster.is_ok and slot in cluster.importing and args[0].lower() == _MOVED

@@ -63,6 +63,7 @@ class Block:
         on_timeout: the encoded reply when the time is over.
         unblocked_by_deletion: whether a deleted or retyped key also wakes it (XREADGROUP).
         spent_s: how long the command took until it had to wait, in seconds.
+        is_done: the command has run, and only its reply waits for a node that sleeps.
     """
 
     keys: Sequence[bytes]
@@ -71,6 +72,7 @@ class Block:
     on_timeout: bytes
     unblocked_by_deletion: bool = False
     spent_s: float = 0.0
+    is_done: bool = False
 
 
 Reply = bytes | Block

@@ -65,7 +65,7 @@ def _dispatch(client: Client, args: list[bytes]) -> Reply:
     reply = execute(client, entry, args)
     sleep_s = node.sleep_remaining()
     if sleep_s and isinstance(reply, bytes):
-        reply = Block((), sleep_s, lambda _c, _key: None, reply)
+        reply = Block((), sleep_s, lambda _c, _key: None, reply, is_done=True)
     reply = answer(client, reply)
     if client.tracker is not None:
         reply = node.tracking.after_command(client, entry, args, reply)

@@ -33,6 +33,9 @@ _KEYS_AND_KEY = (
 _CANNOT_WAIT = "ERR MIGRATE inside a transaction or a script needs the package greenlet"
 _UNREACHABLE = "IOERR error or timeout {}"
 _PAUSE = "migrate"
+# After so long the node's timers and its cluster bus stop as well, and others may take it for dead.
+# A brief wait leaves them alone: a timer that finds the node standing still loses its turn.
+_BRIEF_S = 0.1
 
 
 class Migration(NamedTuple):
@@ -94,11 +97,23 @@ async def _answer_later(
     c: Client, args: list[bytes], migration: Migration, work: Coroutine[Any, Any, Outcome]
 ) -> None:
     """Wait for the target beside the loop, and answer a client that waits meanwhile."""
-    node = c.node
+    node, was_master, stands = c.node, c.node.role == "master", False
+
+    def stand_still() -> None:
+        nonlocal stands
+        stands = True
+        node.stand_still()
+
+    late = node.loop.call_later(_BRIEF_S, stand_still)
     try:
         outcome = await work
     finally:
+        late.cancel()
         node.unpause(_PAUSE)
+        if stands:
+            node.loop.call_soon(node.go_on)  # once the keys are deleted
+    if was_master and node.role != "master":
+        return  # its master decides about the keys now, and the client was told
     reply = _finish(c, migration, outcome)
     took = outcome.moved and not migration.copy
     if took and node.engine.propagating and c.executing is not None:

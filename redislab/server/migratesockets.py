@@ -140,8 +140,7 @@ class MigrateSockets:
         Raises:
             OSError, TimeoutError: none can be made.
         """
-        found = self._sockets.get((host, port))
-        if found is None:
+        if (host, port) not in self._sockets:
             if len(self._sockets) >= _SOCKETS_MAX:
                 self.drop(*self.node.random.choice(list(self._sockets)))
             source = self.node.config.bind_source_addr
@@ -152,10 +151,11 @@ class MigrateSockets:
                 local_addr=(source, 0) if source else None,
                 ssl=self.node.tls.outgoing(wanted=self.node.config.tls_cluster),
             )
-            _, found = await asyncio.wait_for(connecting, timeout_s)
+            _, made = await asyncio.wait_for(connecting, timeout_s)
             if not self._sockets:
                 self.node.call_later(_LOOK_S, self._close_old)
-            self._sockets[host, port] = found
+            self._sockets[host, port] = made
+        found = self._sockets[host, port]
         found.used = self._now()
         return found
 

@@ -333,7 +333,8 @@ class Node:
     def unblock_for_role_change(self, error: bytes) -> None:
         """The node follows another one now: whoever waits is told so, and let go."""
         for client in list(self.blocking.requests):
-            if not client.postponed and client is not self.scripts.slow.client:
+            waits = client.blocked is not None and not client.blocked.is_done
+            if waits and not client.postponed and client is not self.scripts.slow.client:
                 self.blocking.release(client, error)
                 client.close_soon()
                 if client.session is not None:
@@ -520,7 +521,13 @@ class Node:
         self._slept += seconds
         self.asleep = True
         self.refresh()
-        self.call_later(seconds, self._wake)
+        self.call_later(seconds, self._end_sleep)
+
+    def _end_sleep(self) -> None:
+        self._wake()
+        # uvloop rounds to milliseconds, so its timers may be early.
+        if self.asleep and (rest := self._awake_at - self.loop_time()) > 0:
+            self.call_later(max(rest, 0.001), self._end_sleep)
 
     def sleep_remaining(self) -> float:
         """Seconds until a sleeping node wakes, 0 for one that is awake."""

@@ -160,3 +160,10 @@ def test_a_replica_runs_only_scripts_that_say_that_they_write_nothing():
         assert replica.eval(f"#!lua flags=no-writes\n{read}", 1, key) == "1"
         with pytest.raises(redis.exceptions.MovedError):
             replica.eval(f"#!lua\n{read}", 1, key)
+
+
+def test_a_master_that_was_replaced_in_its_sleep_still_answers_for_it():
+    with Town(**{"enable-debug-command": "yes"}) as town:
+        sleeper = town.client("cache-1", socket_timeout=None)
+        assert sleeper.execute_command("DEBUG", "SLEEP", 6) == b"OK"
+        assert town.master_of(0) == "cache-4"

@@ -242,3 +242,10 @@ def test_a_lab_shows_itself_open_and_closed(lab):
 def test_an_unknown_world_is_answered_with_the_three():
     with pytest.raises(ValueError, match="sim, live, redis"):
         SingleLab(world="moon")
+
+
+def test_a_node_wakes_from_a_sleep_that_is_no_whole_number_of_milliseconds():
+    with SingleLab(world="live", config={"enable-debug-command": "yes"}) as lab:
+        client = lab.client(socket_timeout=30)
+        for _ in range(20):
+            assert client.execute_command("DEBUG", "SLEEP", 0.0024) == b"OK"
