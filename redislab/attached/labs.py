@@ -373,7 +373,7 @@ class AttachedCluster(AttachedLab, ClusterLab):
     def _clients_that_write(self) -> Sequence[NumberedWriter]:
         return self._writers
 
-    reshard = add_master = add_replica = remove = drift = jump = fork = refuse
+    reshard = rebalance = add_master = add_replica = remove = drift = jump = fork = refuse
 
 
 def attach(

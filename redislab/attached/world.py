@@ -24,7 +24,7 @@ from redislab.worlds.base import (
     NodeSpec,
     WorldError,
 )
-from redislab.worlds.clients import RoutedAsyncConnection, RoutedConnection, routed
+from redislab.worlds.clients import RoutedAsyncConnection, RoutedConnection, connections_of, routed
 from redislab.worlds.programs import Server
 from redislab.worlds.real import RealNode, RealWorld
 from redislab.worlds.routes import Dialing, Site
@@ -137,9 +137,8 @@ class OutsideWorld(RealWorld):
         """End all tasks, then their connections: secured ones take turns of the loop to end."""
         await end_tasks(asyncio.all_tasks() - {asyncio.current_task()})
         for client in self._clients:
-            pool: Any = client.connection_pool
-            if isinstance(client, redis.asyncio.Redis):
-                for connection in [*pool._available_connections, *pool._in_use_connections]:
+            if not isinstance(client, redis.Redis):
+                for connection in connections_of(client):
                     if connection._writer is not None:
                         connection._writer.transport.abort()
         await asyncio.sleep(0.01)

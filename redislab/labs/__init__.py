@@ -15,6 +15,8 @@ another language.
 `scenarios/` is the room of runs that can be had again: a lab writes down what is done to it, and a
 scenario makes such a lab anew. `registry.py` closes the labs of a cell that is run again.
 
+`clusterplans.py` chooses the slots that a cluster moves.
+
 The rest are experiments: `gossip.py` asks `busmodel.py` what the bus of a cluster costs, `bus.py`
 measures it on real servers, `clusterbus.py` on nodes in `sim`. `bigkey.py` moves a large key,
 `clustermoves.py` slots in two ways, `sweeps.py` tries out settings of Sentinel.

@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING, Any, Unpack
 import redis
 import redis.asyncio
 
-from redislab.cluster.slots import ALL, key_slot, numbers
-from redislab.labs.arguments import WorldName, WorldOptions
+from redislab.cluster.slots import ALL, key_slot
+from redislab.labs.arguments import WorldName, WorldOptions, warn
 from redislab.labs.base import Named
+from redislab.labs.clusterplans import THRESHOLD_PERCENT, check_agreed, rebalance_plan, reshard_plan
 from redislab.labs.clusterstate import ClusterSnapshot, Member, Sight, read_sights
 from redislab.labs.clusterwriter import ClusterWriter, reigns_over
 from redislab.labs.failover import FailoverLab
@@ -19,14 +20,8 @@ from redislab.labs.network import Which, is_real
 from redislab.labs.scenarios.kinds import CLUSTER
 from redislab.labs.slotclient import Address, SlotClient
 from redislab.labs.snapshot import NodeSnapshot
-from redislab.worlds.base import (
-    CLIENT,
-    OBSERVER,
-    Event,
-    NodeHandle,
-    NodeSpec,
-)
-from redislab.worlds.clusters import cluster_client
+from redislab.worlds.base import CLIENT, OBSERVER, Event, NodeHandle, NodeSpec
+from redislab.worlds.clusters import async_cluster_client, cluster_client
 
 if TYPE_CHECKING:
     from redislab.labs.writer import Reign
@@ -38,6 +33,7 @@ KEYS_A_MOVE = 10
 MOVE_SECONDS = 60.0
 """And so long it may take."""
 CLIENT_TIMEOUT_SECONDS = 1.0
+_TIMEOUTS = dict.fromkeys(("socket_timeout", "socket_connect_timeout"), CLIENT_TIMEOUT_SECONDS)
 
 # What a node's log tells of the cluster: the event's name, and the line.
 _TOLD = (
@@ -104,6 +100,11 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         **options: Unpack[WorldOptions],
     ) -> None:
         super().__init__({**locals(), **options}, password=password, **options)
+        if masters < 3 and replicas and ready:
+            warn(
+                f"masters={masters}: when one dies, the rest is no majority and cannot elect its"
+                " replica; an automatic failover needs masters=3 or more"
+            )
         self._ids: dict[str, str] = {}
         self._movers: dict[tuple[str, float], redis.Redis] = {}
         self.node_timeout = node_timeout_ms / 1000
@@ -126,7 +127,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
     @property
     def masters(self) -> list[NodeHandle]:
         """The nodes that serve slots, as they report now."""
-        return [self.nodes[name] for name in self._shares()]
+        return [self.nodes[name] for name in self.ask().claims()]
 
     def owner(self, key: str | bytes | int) -> NodeHandle:
         """The node that serves a key, or a slot by its number.
@@ -173,17 +174,53 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             timeout: Seconds that the keys of one MIGRATE may take. Large keys take long.
 
         Raises:
-            ValueError: The source does not have that many slots.
+            ValueError: The source does not have that many slots, the masters disagree about the
+                owner of one, or one is on its way to a third node.
             redis.RedisError: A node refuses, or does not answer. The slots moved so far stay moved.
         """
         to, origin = self.find(target).name, None if source is None else self.find(source).name
         wanted = slots if isinstance(slots, int) else list(slots)
         more = {} if timeout == MOVE_SECONDS else {"timeout": timeout}
         with self.done("reshard", to, slots=wanted, source=origin, **more):
-            owned = self._shares()
+            now = self.ask()
+            owned = now.claims()
             others = [name for name in owned if name != to]
-            for slot, owner in _chosen(wanted, to, origin, owned):
+            plan = reshard_plan(wanted, to, origin, owned)
+            check_agreed(now, plan, to)
+            for slot, owner in plan:
                 self._move(slot, owner, to, others, timeout)
+
+    def rebalance(
+        self,
+        weights: Mapping[Any, float] | None = None,
+        *,
+        use_empty_masters: bool = False,
+        threshold: float = THRESHOLD_PERCENT,
+    ) -> list[tuple[str, str, int]]:
+        """Give every master its share of the slots, as `redis-cli --cluster rebalance` does.
+
+        Args:
+            weights: By master, such as `{"redis-1": 2}`. The others have 1, and 0 empties a master.
+            use_empty_masters: Masters without slots get a share, too.
+            threshold: Nothing moves if every master is within so many percent of its share.
+
+        Returns:
+            What has moved: the source's name, the target's, and how many slots.
+
+        Raises:
+            ValueError: A weight makes no sense, or a master does not answer.
+            redis.RedisError: As for `reshard`.
+        """
+        counts = {
+            own.name: own.count
+            for each in self.ask().members
+            if (own := each.self_sight) and (own.slots or (use_empty_masters and not own.master))
+        }
+        named = {self.find(node).name: weight for node, weight in (weights or {}).items()}
+        moves = rebalance_plan(counts, named, threshold)
+        for source, target, slots in moves:
+            self.reshard(target, slots, source)
+        return moves
 
     def _move(
         self, slot: int, source: str, target: str, masters: list[str], timeout: float
@@ -225,14 +262,19 @@ class ClusterLab(FailoverLab[ClusterWriter]):
     def remove(self, node: Named) -> None:
         """Remove a node, as `redis-cli --cluster del-node` does, and stop it.
 
+        Its replicas go to the master that has the fewest.
+
         Raises:
             ValueError: The node serves slots. Move them away first.
         """
         name = self.find(node).name
-        if name in self._shares():
-            raise ValueError(f"{name} serves slots: move them away first, with reshard")
         with self.done("remove", name):
+            if name in self.ask().claims():
+                raise ValueError(f"{name} serves slots: move them away first, with reshard")
             gone = self.id_of(name)
+            for replica in self.replicas_of(name):
+                neediest = min(self.masters, key=lambda master: len(self.replicas_of(master)))
+                self.tell(replica, "REPLICATE", self.id_of(neediest))
             for each in self.nodes.values():
                 if each.name != name and self._world.state(each.name) == "running":
                     self.tell(each, "FORGET", gone)
@@ -276,18 +318,39 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         options.setdefault("password", self._password)
         if node is not None:
             return self._world.client(self.find(node).name, at, **options)
+        start, options = self._entrance(first), _TIMEOUTS | options
+        return cluster_client(self._world.connections(at, options), start.host, start.port, options)
+
+    def async_client(
+        self,
+        node: Named | None = None,
+        *,
+        first: Named | None = None,
+        at: str = CLIENT,
+        **options: Any,
+    ) -> Any:
+        """An asyncio `RedisCluster` from redis-py; the arguments are those of `client`.
+
+        In "sim", only coroutines that `run` runs can use it.
+        """
+        self.settle_at(at)
+        options.setdefault("password", self._password)
+        if node is not None:
+            return self._world.async_client(self.find(node).name, at, **options)
+        start, options = self._entrance(first), _TIMEOUTS | options
+        connection = self._world.async_connections(at, options)
+        client = async_cluster_client(connection, start.host, start.port, options)
+        self._world.keep(client)
+        return client
+
+    def _entrance(self, first: Named | None) -> NodeHandle:
+        """The node that a client asks for the table of slots."""
         running = [name for name in self.nodes if self._world.state(name) == "running"]
-        start = self.find(first or next(iter(running or self.nodes)))
-        options.setdefault("socket_timeout", CLIENT_TIMEOUT_SECONDS)
-        options.setdefault("socket_connect_timeout", CLIENT_TIMEOUT_SECONDS)
-        connection = self._world.connections(at, options)
-        return cluster_client(connection, start.host, start.port, options)
+        return self.find(first or next(iter(running or self.nodes)))
 
     def slot_client(self, *, at: str = CLIENT, **options: Any) -> SlotClient:
         """An asyncio client that shows its table of slots, and counts redirections."""
-        options.setdefault("password", self._password)
-        options.setdefault("socket_timeout", CLIENT_TIMEOUT_SECONDS)
-        options.setdefault("socket_connect_timeout", CLIENT_TIMEOUT_SECONDS)
+        options = {"password": self._password, **_TIMEOUTS, **options}
         names = {(each.host, each.port): each.name for each in self.nodes.values()}
 
         def connect(where: Address) -> redis.asyncio.Redis:
@@ -421,7 +484,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         self._until_settled()
 
     def _join(self, *, real: bool | None) -> NodeHandle:
-        friend = self.nodes[next(iter(self._shares()))]
+        friend = self.nodes[next(iter(self.ask().claims()))]
         handle = self._add(real=real)
         self.tell(handle, "MEET", friend.host, friend.port)
         self._until_known()
@@ -473,17 +536,6 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         self._until_each(agrees, "does not see what the others say of themselves")
         self.wait_until(lambda now: now.settled, _READY_SECONDS)
 
-    def _shares(self) -> dict[str, int]:
-        """The slots of each node that says it serves some, as sets of bits."""
-        found = {}
-        for each in self.ask().members:
-            sight = each.self_sight
-            shares = sight.slots if sight is not None and "master" in sight.flags else ()
-            some = sum((1 << last + 1) - (1 << first) for first, last in shares)
-            if some:
-                found[each.node.name] = some
-        return found
-
     def _sights(self, name: str) -> dict[str, Sight]:
         """All nodes as one of them sees them; empty if it does not answer."""
         if self._world.state(name) != "running":
@@ -519,37 +571,3 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             return "cluster_state:ok" in str(self.tell(name, "INFO"))
         except redis.RedisError:
             return None
-
-
-def _chosen(
-    slots: int | list[int], target: str, source: str | None, owned: Mapping[str, int]
-) -> list[tuple[int, str]]:
-    """Which slots move, and from which node.
-
-    Args:
-        slots: their numbers, or how many.
-        target: the node that gets them.
-        source: the one that gives them; None is all others, each by its share.
-        owned: the slots of each node, as sets of bits.
-
-    Raises:
-        ValueError: they do not have these, or not so many.
-    """
-    givers = {name: some for name, some in owned.items() if name != target}
-    if source is not None:
-        givers = {source: givers.get(source, 0)}
-    owners = {slot: name for name, some in givers.items() for slot in numbers(some)}
-    if not isinstance(slots, int):
-        missing = [slot for slot in slots if slot not in owners]
-        if missing:
-            raise ValueError(f"{' and '.join(givers) or 'nobody else'} do not serve {missing[0]}")
-        return [(slot, owners[slot]) for slot in slots]
-    if not 0 < slots <= len(owners):
-        raise ValueError(f"there are {len(owners):,} slots to take, not {slots:,}")
-    found: list[tuple[int, str]] = []
-    left, rest = slots, len(owners)
-    for name, some in givers.items():
-        share = round(left * some.bit_count() / rest) if rest else 0
-        found += [(slot, name) for slot in numbers(some)][:share]
-        left, rest = left - share, rest - some.bit_count()
-    return found

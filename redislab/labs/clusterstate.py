@@ -50,6 +50,11 @@ class Sight:
         return "fail" in self.flags
 
     @property
+    def bits(self) -> int:
+        """Its slots as a set of bits."""
+        return sum((1 << last + 1) - (1 << first) for first, last in self.slots)
+
+    @property
     def count(self) -> int:
         """How many slots it serves."""
         return sum(last - first + 1 for first, last in self.slots)
@@ -143,6 +148,23 @@ class ClusterSnapshot:
             for first, last in slots:
                 owners |= dict.fromkeys(range(first, last + 1), name)
         return in_shares(owners)
+
+    def claims(self) -> dict[str, int]:
+        """The slots of each node that says it serves some, as sets of bits."""
+        return {
+            each.node.name: own.bits
+            for each in self.members
+            if (own := each.self_sight) is not None and "master" in own.flags and own.slots
+        }
+
+    def moving(self) -> tuple[tuple[int, str, str], ...]:
+        """The slots on their way, as either end says: the slot, its source and its target."""
+        found = set()
+        for each in self.members:
+            if (own := each.self_sight) is not None:
+                found |= {(slot, own.name, target) for slot, target in own.migrating}
+                found |= {(slot, source, own.name) for slot, source in own.importing}
+        return tuple(sorted(found))
 
     def to_dict(self) -> dict[str, Any]:
         """As plain data that turns into JSON."""

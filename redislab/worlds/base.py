@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 Address = tuple[str, int]
+AnyClient = redis.Redis | redis.asyncio.Redis | redis.asyncio.RedisCluster
 
 # The host that a lab's clients live on unless they say otherwise.
 CLIENT = "client"
@@ -320,7 +321,7 @@ class World(Record, Protocol):
         """The same for an asyncio client."""
         ...
 
-    def keep(self, client: redis.Redis | redis.asyncio.Redis) -> None:
+    def keep(self, client: AnyClient) -> None:
         """Close a client of such a pool with the world, and not before."""
         ...
 

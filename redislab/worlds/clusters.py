@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from typing import Any
 
 import redis
+import redis.asyncio
 from redis.cluster import RedisCluster
 from redis.connection import ConnectionPool
 
@@ -28,3 +29,14 @@ def cluster_client(
 
     plain = {name: value for name, value in options.items() if name not in _ITS_OWN}
     return RedisCluster.from_url(f"redis://{host}:{port}", connection_pool_class=Pool, **plain)
+
+
+def async_cluster_client(
+    connection: type[redis.asyncio.Connection], host: str, port: int, options: Mapping[str, Any]
+) -> Any:
+    """The same for asyncio, whose client has no argument for the class."""
+    client = redis.asyncio.RedisCluster(host, port, **options)
+    client.connection_kwargs["connection_class"] = connection
+    for node in client.nodes_manager.startup_nodes.values():
+        node.connection_class = connection
+    return client

@@ -21,6 +21,7 @@ from redislab.worlds.base import (
     BOTH,
     CLIENT,
     OBSERVER,
+    AnyClient,
     NodeHandle,
     NodeSpec,
     State,
@@ -67,7 +68,7 @@ class CommonWorld(ABC, Generic[NodeT]):
         self._floating: dict[str, Floating] = {}
         # Kept until the end: a client that the garbage collector closed would make the history of
         # a simulation depend on when it runs.
-        self._clients: list[redis.Redis | redis.asyncio.Redis] = []
+        self._clients: list[AnyClient] = []
 
     @property
     def nodes(self) -> dict[str, NodeHandle]:
@@ -192,7 +193,7 @@ class CommonWorld(ABC, Generic[NodeT]):
         self.keep(client)
         return client
 
-    def keep(self, client: redis.Redis | redis.asyncio.Redis) -> None:
+    def keep(self, client: AnyClient) -> None:
         """Close a client with the world, and not before.
 
         Raises:
@@ -200,7 +201,9 @@ class CommonWorld(ABC, Generic[NodeT]):
             ValueError: a timeout is none.
         """
         # redis-py looks at them when it connects, and that may be in a task that nobody waits for.
-        pool: Any = client.connection_pool
+        is_cluster = isinstance(client, redis.asyncio.RedisCluster)
+        told: Any = client
+        pool = told.startup_nodes[0] if is_cluster else told.connection_pool
         options = pool.connection_kwargs
         for name in ("socket_timeout", "socket_connect_timeout"):
             if options.get(name) is not None:

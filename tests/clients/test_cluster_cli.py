@@ -6,6 +6,7 @@ import subprocess
 import pytest
 
 from redislab import ClusterLab
+from redislab.labs.clusterplans import rebalance_plan
 
 pytestmark = pytest.mark.redis
 
@@ -81,6 +82,20 @@ def test_call_and_set_timeout(lab):
     assert [lab.cli("CONFIG GET cluster-node-timeout", node) for node in lab.masters] == [
         '1) "cluster-node-timeout"\n2) "6000"'
     ] * 3
+
+
+@pytest.mark.parametrize("weights", [(1, 1.01, 1), (2, 1, 0.5), (0, 1, 3), (5, 4, 0)])
+def test_the_labs_plan_to_rebalance_is_that_of_redis_cli(lab, weights):
+    counts = {name: count for name, count in slots(lab).items() if count}
+    weights = dict(zip(counts, weights, strict=False))
+    words = [f"{lab.id_of(name)}={weight}" for name, weight in weights.items()]
+    first = address(lab.find("redis-1"))
+    code, said = cluster("rebalance", first, "--cluster-weight", *words, "--cluster-simulate")
+    assert code == 0, said
+    assert re.findall(r"Moving (\d+) slots from (\S+) to (\S+)", said) == [
+        (str(many), address(lab.find(source)), address(lab.find(target)))
+        for source, target, many in rebalance_plan(counts, weights, 2)
+    ]
 
 
 @pytest.mark.turns(3)

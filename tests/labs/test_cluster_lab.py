@@ -1,10 +1,14 @@
 """A lab with a cluster: in every world, and with real nodes and ours in one cluster."""
 
 import pytest
+import redis.asyncio
+from redis.asyncio.retry import Retry
+from redis.backoff import NoBackoff
 from redis.exceptions import RedisClusterException
 
 from redislab.cluster.slots import key_slot
 from redislab.labs.cluster import ClusterLab
+from redislab.labs.clusterplans import rebalance_plan
 from tests.servers import WORLDS
 
 TIMEOUT_MS = {"sim": 1000, "live": 3000, "redis": 3000}
@@ -57,6 +61,11 @@ def test_real_nodes_and_ours_replace_each_other():
             lab.wait_until(lambda now: now.settled, 120)
         there = lab.owner("x")
         kinds = {handle.name: place in real for place, handle in enumerate(lab.nodes.values())}
+        if len({kinds[each.name] for each in lab.masters}) == 1:
+            # A busy machine has let another master seem dead, and be replaced.
+            (heir,) = lab.replicas_of(lab.owner(0))
+            lab.failover(heir)
+            lab.wait_until(lambda now: now.settled and now.owner(0) == heir.name, 120)
         other = next(each for each in lab.masters if kinds[each.name] != kinds[there.name])
         for target in (other, there):  # to the other kind of node, and back
             lab.reshard(target, [key_slot(b"x")], lab.owner("x"))
@@ -141,3 +150,71 @@ def test_a_refused_connection_does_not_start_the_timeout(world):
 
         lab.wait_until(lambda _: len(pinged()) >= 3, 120)
         assert pinged()[2] - pinged()[0] > 1500
+
+
+@pytest.mark.parametrize("world", WORLDS)
+def test_the_asyncio_client_follows_a_slot_and_lives_on_its_host(world):
+    with ClusterLab(replicas=0, world=world, password="secret") as lab:
+        client = lab.async_client(at="shop", decode_responses=True, retry=Retry(NoBackoff(), 1))
+        assert type(client) is redis.asyncio.RedisCluster
+        assert lab.run(client.set("city", "Paris"))
+        lab.reshard("redis-2", [key_slot(b"city")])
+        assert lab.run(client.get("city")) == "Paris"
+        lab.cut("shop", "redis-2")
+        with pytest.raises(redis.TimeoutError):
+            lab.run(client.get("city"))
+        assert lab.run(lab.async_client().get("city")) == b"Paris"
+        assert lab.run(lab.async_client("redis-2").dbsize()) == 1
+
+
+def test_a_master_is_filled_and_emptied_by_its_weight():
+    config = {"cluster-allow-replica-migration": "no"}
+    with ClusterLab(replicas=0, config=config) as lab:
+        new = lab.add_master()
+        replica = lab.add_replica(new)
+        assert lab.rebalance() == []
+        moves = lab.rebalance({new: 0.003}, use_empty_masters=True)
+        assert sum(slots for _, _, slots in moves) == 19
+        assert lab.owner(0) == new
+        lab.rebalance({new: 0})
+        assert new not in lab.masters
+        lab.remove(new)
+        assert lab.replicas_of("redis-1") == [replica]
+        with ClusterLab.from_scenario(lab.scenario().to_json()) as again:
+            assert again.now == lab.now
+            assert again.ask().shares() == lab.ask().shares()
+
+
+@pytest.mark.parametrize(
+    ("weights", "why"),
+    [
+        ({"a": -1}, "the weight of a is a number, 0 or more, not -1"),
+        ({"a": "2"}, "the weight of a is a number"),
+        ({"a": float("nan")}, "the weight of a is a number"),
+        ({"a": 0, "b": 0}, "all weights are 0"),
+        ({"c": 1}, "c has a weight, but only a, b take part"),
+    ],
+)
+def test_weights_that_make_no_sense_are_named(weights, why):
+    with pytest.raises(ValueError, match=why):
+        rebalance_plan({"a": 8192, "b": 8192}, weights, 2)
+
+
+def test_two_masters_are_told_what_would_do():
+    with pytest.warns(UserWarning, match="needs masters=3 or more"):
+        lab = ClusterLab(masters=2)
+    with lab:
+        lab.kill("redis-1")
+        with pytest.raises(ValueError, match="claim 8,192 of 16,384 slots"):
+            lab.rebalance()
+
+
+def test_no_slot_is_moved_whose_keys_may_be_elsewhere():
+    with ClusterLab(node_timeout_ms=1000) as lab:
+        lab.tell("redis-3", "SETSLOT", 1, "IMPORTING", lab.id_of("redis-1"))
+        with pytest.raises(ValueError, match="slot 1 is on its way to redis-3"):
+            lab.reshard("redis-2", [1])
+        lab.partition(["redis-1"])
+        lab.wait_until(lambda now: now.owner(0) == "redis-4", 30, every=1)
+        with pytest.raises(ValueError, match="does not agree that redis-1 owns slot 0"):
+            lab.reshard("redis-2", [0], "redis-1")

@@ -19,6 +19,7 @@ from redislab.worlds.base import (
     CLIENT,
     OBSERVER,
     Address,
+    AnyClient,
     LogLine,
     NodeHandle,
     NodeSpec,
@@ -515,12 +516,16 @@ def _directives(node: _SimNode) -> Directives:
     return config
 
 
-async def _close_all(clients: list[redis.Redis | redis.asyncio.Redis]) -> None:
+async def _close_all(clients: list[AnyClient]) -> None:
     for client in clients:
         if isinstance(client, redis.Redis):
             client.close()
         else:
             await client.aclose()
+        if isinstance(client, redis.asyncio.RedisCluster):
+            # After a failure it takes itself to be closed, and is not.
+            await client.nodes_manager.aclose()
+            await client.nodes_manager.aclose("startup_nodes")
 
 
 async def _within(coroutine: Coroutine[Any, Any, T], seconds: float) -> T:
