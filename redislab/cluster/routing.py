@@ -12,6 +12,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
+from redislab.cluster.migration import SlotState, state_of
 from redislab.cluster.slots import key_slot
 
 if TYPE_CHECKING:
@@ -92,8 +93,8 @@ def route(
         refused = _refused_when_down(request, rules)
         if refused is not None:
             return refused
-    leaves = owner is myself and slot in cluster.migrating
-    comes = not leaves and slot in cluster.importing
+    state = state_of(cluster, slot)
+    leaves, comes = state is SlotState.MIGRATING, state is SlotState.IMPORTING
     if leaves or comes:
         if request.moves_keys:
             return None

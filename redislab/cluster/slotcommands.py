@@ -9,8 +9,9 @@ import sys
 from collections.abc import Iterable, Iterator
 from typing import TYPE_CHECKING
 
-from redislab.cluster import claims, gossip, slots
+from redislab.cluster import claims, gossip, migration, slots
 from redislab.cluster.commands import member_named, node_of
+from redislab.cluster.migration import SetSlot
 from redislab.cluster.model import Todo
 from redislab.engine.arguments import parse_int
 from redislab.engine.errors import CommandError, wrong_arity
@@ -120,13 +121,9 @@ def set_slot(c: Client, args: list[bytes]) -> Reply:
         raise CommandError("ERR Please use SETSLOT only with masters.")
     slot, how = _slot(args[2]), (args[3].lower(), len(args))
     if how == (b"migrating", 5):
-        if cluster.owners[slot] is not myself:
-            raise CommandError(f"ERR I'm not the owner of hash slot {slot}")
-        cluster.migrating[slot] = _other_end(cluster, args[4])
+        cluster.migrating[slot] = _other_end(cluster, slot, SetSlot.MIGRATING, args[4])
     elif how == (b"importing", 5):
-        if cluster.owners[slot] is myself:
-            raise CommandError(f"ERR I'm already the owner of hash slot {slot}")
-        cluster.importing[slot] = _other_end(cluster, args[4])
+        cluster.importing[slot] = _other_end(cluster, slot, SetSlot.IMPORTING, args[4])
     elif how == (b"stable", 4):
         cluster.migrating.pop(slot, None)
         cluster.importing.pop(slot, None)
@@ -140,7 +137,9 @@ def set_slot(c: Client, args: list[bytes]) -> Reply:
     return OK
 
 
-def _other_end(cluster: Cluster, name: bytes) -> Member:
+def _other_end(cluster: Cluster, slot: int, form: SetSlot, name: bytes) -> Member:
+    if refusal := migration.refusal(cluster, slot, form):
+        raise CommandError(refusal)
     member = member_named(cluster, name, "ERR I don't know about node {}")
     if member.is_replica:
         raise CommandError(_NO_MASTER)

@@ -35,7 +35,7 @@ if TYPE_CHECKING:
     from redislab.views.server import ServerView, ServerWatch
     from redislab.views.stack import StackView, StackWatch, vrrp
     from redislab.views.staleness import StaleReadMeter
-    from redislab.views.states import StatesView, failover, handshake
+    from redislab.views.states import StatesView, election, failover, handshake, slot_migration
     from redislab.views.static import page_html, recording_html
     from redislab.views.tables import Table
     from redislab.views.wire import WireView, explain
@@ -72,12 +72,14 @@ __all__ = [
     "TopologyView",
     "WireView",
     "check",
+    "election",
     "explain",
     "failover",
     "handshake",
     "page_html",
     "predict",
     "recording_html",
+    "slot_migration",
     "spacetime",
     "vrrp",
 ]
@@ -115,8 +117,10 @@ _HOMES = {
     "WireView": "wire",
     "check": "predictions",
     "explain": "wire",
+    "election": "states",
     "failover": "states",
     "handshake": "states",
+    "slot_migration": "states",
     "page_html": "static",
     "predict": "predictions",
     "recording_html": "static",

@@ -123,6 +123,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
             state: dict[str, Json] = {
                 "nodes": [asdict(each) for each in nodes],
                 "shares": _rows(snapshot.shares()),
+                "moving": [list(move) for move in snapshot.moving()],
                 "client": self._client(),
                 "cuts": [list(pair) for pair in snapshot.cuts],
                 "delays": [list(delay) for delay in snapshot.delays],

@@ -5,7 +5,7 @@ the steps of a real run it walks through them. `handshake` does so for the way i
 meets its master (`server/replication/handshake.py`), and reads the steps off a journal's messages,
 with the functions by which the replica itself reads them. `failover` does so for the way in which
 a Sentinel replaces a master (`sentinel/failover.py`), and reads the steps off the lines that the
-table says are told of each.
+table says are told of each. `election` and `slot_migration` draw the two tables of a cluster.
 """
 
 from __future__ import annotations
@@ -14,6 +14,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
 from typing import Any
 
+from redislab.cluster import migration
+from redislab.cluster.election import TABLE as ELECTION
 from redislab.sentinel.failover import TABLE as FAILOVER
 from redislab.sentinel.failover import Outcome
 from redislab.sentinel.model import FailoverState
@@ -192,6 +194,26 @@ def failover(lab: Any = None, sentinel: Any = None, *, title: str = "") -> State
         steps = walk_failover(events, who)
         made = title or f"How {who} replaces the master"
     return StatesView(machine, title=made, says=says, walk=steps)
+
+
+def election(*, title: str = "How a replica is elected") -> StatesView:
+    """A replica's election in a cluster, as the table has it that the replica follows."""
+    machine = {
+        stage.value: {outcome.value: target.value for outcome, target in step.ways.items()}
+        for stage, step in ELECTION.items()
+    }
+    says = {stage.value: f"waits for {step.waits_for}" for stage, step in ELECTION.items()}
+    return StatesView(machine, title=title, says=says)
+
+
+def slot_migration(*, title: str = "What CLUSTER SETSLOT does to a slot") -> StatesView:
+    """The states of a slot at one master, without the commands that change nothing."""
+    machine = {
+        state.value: {form.value: to.value for form, to in ways.items() if to is not state}
+        for state, ways in migration.TABLE.items()
+    }
+    says = {state.value: words for state, words in migration.ANSWERS.items()}
+    return StatesView(machine, title=title, says=says)
 
 
 def walk_failover(events: Iterable[Event], sentinel: str) -> list[Walk]:

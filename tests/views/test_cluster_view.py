@@ -76,3 +76,15 @@ def test_a_table_of_slots_is_told_in_shares():
         (5, 5, "a"),
         (6, 6, "b"),
     )
+
+
+def test_a_slot_is_on_its_way_as_soon_as_one_end_says_so():
+    with ClusterLab(replicas=0) as lab:
+        view = lab.view()
+        for name, form, other in (
+            ("redis-2", "IMPORTING", "redis-1"),
+            ("redis-1", "MIGRATING", "redis-2"),
+        ):
+            lab.tell(name, "SETSLOT", 7, form, lab.id_of(other))
+            view.watch.sample()
+            assert view.recording.frames[-1].state["moving"] == [[7, "redis-1", "redis-2"]]

@@ -3,7 +3,7 @@
 //
 // state: {nodes: [{name, state, role, master, slots, epoch, keys, ok, suspected_by, failed_by,
 // on_their_way}], shares: [[first, last, name]], client: {table: as shares, acknowledged, failed, lost,
-// moved, asked} or null, cuts: [[from, to]], delays: [[a, b, seconds]]}.
+// moved, asked} or null, cuts: [[from, to]], delays: [[a, b, seconds]], moving: [[slot, from, to]]}.
 
 const SLOTS = 16384;
 const BAR = 26; // px, the height of a map
@@ -68,6 +68,13 @@ export default function create({ svg, fit, scene, network }) {
     return parts;
   }
 
+  // A slot is far thinner than a pixel, so one that is on its way gets a pointer.
+  const route = ([slot, from, to]) => `slot ${slot}: ${from} → ${to}`;
+  const pointers = (moving, y, width) => moving.map((move) => svg("path", {
+    d: `M${Math.min(Math.max((move[0] / SLOTS) * width, 6), width - 6)},${y + 7}l-6,-10h12z`,
+    style: "fill: var(--rl-ink); stroke: var(--rl-surface); stroke-width: 1.5",
+  }, svg("title", {}, route(move))));
+
   // Where a table of slots says another name than the truth does.
   function stale(table, truth) {
     const found = [];
@@ -108,8 +115,8 @@ export default function create({ svg, fit, scene, network }) {
 
   // Masters beside each other, their replicas under them; who follows nobody in sight has a column too.
   function columns(nodes) {
-    const heads = nodes.filter((node) => node.role !== "replica" || !nodes.some((other) => other.name === node.master));
-    return heads.map((head) => [head, ...nodes.filter((node) => node !== head && node.role === "replica" && node.master === head.name)]);
+    const heads = nodes.filter((node) => node.role !== "replica" || !nodes.some((other) => other.name === node.master && other.role !== "replica"));
+    return heads.map((head) => [head, ...nodes.filter((node) => !heads.includes(node) && node.role === "replica" && node.master === head.name)]);
   }
 
   const writes = (client) => `${exact(client.acknowledged)} acknowledged, ${exact(client.failed)} failed, ${exact(client.lost)} found lost`;
@@ -118,7 +125,7 @@ export default function create({ svg, fit, scene, network }) {
     const shares = state.shares.map(([first, last, name]) => `${name} serves ${first} to ${last}`);
     const nodes = state.nodes.map((node) => [`${node.name}: ${stateOf(node)[0]}`, node.master && `follows ${node.master}`, opinion(node)?.[0]].filter(Boolean).join(", "));
     const client = state.client && `The client: ${writes(state.client)}, told MOVED ${state.client.moved} times`;
-    return [...shares, ...nodes, network(state).replace(/\.$/, ""), client].filter(Boolean).join(". ");
+    return [...shares, ...(state.moving ?? []).map(route), ...nodes, network(state).replace(/\.$/, ""), client].filter(Boolean).join(". ");
   }
 
   return {
@@ -129,10 +136,15 @@ export default function create({ svg, fit, scene, network }) {
       let tone = tones(recording.frames);
 
       function draw({ state }, _index, width) {
-        const { client, shares, nodes } = state;
+        const { client, shares, nodes, moving = [] } = state;
         const parts = [svg("text", { x: 0, y: 11, style: "font-weight: 600" }, "Who serves which slots"), ...map(shares, 18, width, tone)];
         let y = 18 + BAR + 14;
         parts.push(svg("text", { x: 0, y, class: "rl-small" }, "0"), svg("text", { x: width, y, "text-anchor": "end", class: "rl-small" }, exact(SLOTS - 1)));
+        if (moving.length) {
+          const told = moving.length === 1 ? route(moving[0]) : `${plural(moving.length, "slot")} on the way`;
+          parts.push(...pointers(moving, 18, width),
+            svg("text", { x: width / 2, y, "text-anchor": "middle", style: "font-size: 11.5px" }, `▼ ${told}`));
+        }
         if (client) {
           const old = staleCount(client.table, shares);
           y += 20;
