@@ -17,6 +17,7 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
+from typing import NamedTuple
 
 from redislab.chaos.checks import Failure
 from redislab.cluster.model import Cluster
@@ -27,8 +28,7 @@ _WON = re.compile(r"configEpoch set to (\d+) after successful failover")
 _VOTED = re.compile(r"Failover auth granted to (\w{40}) for epoch (\d+)")
 
 
-@dataclass(frozen=True, slots=True)
-class Sight:
+class Sight(NamedTuple):
     """A node at one moment.
 
     Attributes:
@@ -159,7 +159,7 @@ class ClusterChecks:
                 # One of them was elected at most, or there were two winners, which is told above.
                 self.notes.append(Failure(time, told))
 
-    def keys(self, time: float, seen: Sight, used: int, given: int, *, elected: bool) -> None:
+    def keys(self, time: float, seen: Sight, used: int, given: int, *, inherited: int) -> None:
         """The slots in which a master has keys.
 
         Args:
@@ -167,7 +167,7 @@ class ClusterChecks:
             seen: the master.
             used: the slots, as a set of bits.
             given: slots that are on their way to it.
-            elected: it was a replica at the last look, or not long ago.
+            inherited: slots in which it had keys when it was elected.
         """
         stray = used & ~seen.slots & ~given
         for slot in numbers(stray):
@@ -175,7 +175,7 @@ class ClusterChecks:
                 continue
             self._strays[seen.name, slot] = None
             told = f"{seen.name} has keys in slot {slot}, which it does not serve"
-            if elected:
+            if inherited >> slot & 1:
                 self.notes.append(Failure(time, told))
             else:
                 self._fail(time, told)

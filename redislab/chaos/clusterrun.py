@@ -7,7 +7,7 @@ may belong to two of them, and clients write again.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 from dataclasses import replace
 from typing import Any, cast
 
@@ -22,11 +22,10 @@ from redislab.labs.cluster import KEYS_A_MOVE, ClusterLab
 from redislab.labs.clusterstate import ClusterSnapshot
 from redislab.labs.numbered import Write
 from redislab.labs.writer import Lost, Reason, Reign
+from redislab.wire.bus import SLOTS
 from redislab.worlds.base import LogLine
 
 _MOVE_TIMEOUT_MS = 5_000
-# A replica that was elected may have keys of slots that moved shortly before.
-_FRESH_SECONDS = 30.0
 
 
 class ClusterRun(Run):
@@ -46,6 +45,9 @@ class ClusterRun(Run):
         self.refused = 0
         self._gains: list[Gain] = []
         self._dirty: dict[str, tuple[int, int]] = {}
+        self._replicas: set[str] = set()  # as they were seen last
+        self._inherited: dict[str, int] = {}  # the slots in which each had keys when it was elected
+        self._disturbed = 0  # the slots whose move was broken off
         self.lab = ClusterLab(
             masters=setup.masters,
             replicas=setup.replicas,
@@ -86,25 +88,26 @@ class ClusterRun(Run):
         nodes = {name: node for name in self.lab.nodes if (node := self._node(name)) is not None}
         seen = {name: sight(name, node.cluster) for name, node in nodes.items()}
         for each, slots in self.checks.look(now, seen.values()):
-            elected = self.checks.winners.get(each.config_epoch) == each.name
-            is_new = not any(g.name == each.name and g.slots & slots == slots for g in self._gains)
-            gain = Gain(now, each.name, slots, elected and is_new, self._keys_of(each.name))
-            self._gains.append(gain)
+            elected = each.name in self._replicas
+            self._gains.append(Gain(now, each.name, slots, elected, self._keys_of(each.name)))
+            if elected:
+                self._inherited[each.name] = _bits(nodes[each.name].key_slots.used())
         for name, node in nodes.items():
-            state = (node.engine.dirty, seen[name].slots)
-            if seen[name].is_master and self._dirty.get(name) != state:
+            if not seen[name].is_master:
+                self._replicas.add(name)
+                continue
+            self._replicas.discard(name)
+            cluster, state = node.cluster, (node.engine.dirty, seen[name].slots)
+            if cluster.importing or cluster.migrating:
+                self._disturbed |= _bits({*cluster.importing, *cluster.migrating})
+            if self._dirty.get(name) != state:
                 self._dirty[name] = state
-                self._check_keys(now, name, node)
-
-    def _check_keys(self, now: float, name: str, node: Any) -> None:
-        cluster = node.cluster
-        used = sum(1 << slot for slot in node.key_slots.used())
-        given = sum(1 << slot for slot in cluster.importing)
-        elected = any(
-            gain.name == name and gain.is_elected and now - gain.time < _FRESH_SECONDS
-            for gain in self._gains
-        )
-        self.checks.keys(now, sight(name, cluster), used, given, elected=elected)
+                owners, keys = cluster.owners, node.engine.databases[0].values
+                foreign = {
+                    slot for slot in map(key_slot, keys) if owners[slot] is not cluster.myself
+                }
+                given, inherited = _bits(cluster.importing), self._inherited.get(name, 0)
+                self.checks.keys(now, seen[name], _bits(foreign), given, inherited=inherited)
 
     def _act(self, action: Action) -> None:
         if action.do in {"kill", "power_off", "restart"}:
@@ -134,25 +137,21 @@ class ClusterRun(Run):
 
     def _what_is_wrong(self, since: float) -> str:
         now = self.lab.snapshot()
-        if not now.settled:
-            return f"not all is well: {_summary(now)}"
-        if unserved := sum(not now.owner(slot) for slot in self._slots_written()):
-            return f"{unserved} slots have no master"
-        if _open_slots(now):
+        if now.moving() and _all_reach_all(now):
             try:
                 mend(self.lab, now)
             except redis.RedisError as failure:
                 return f"slots are on their way, and cannot be brought back: {failure}"
-            return f"slots are on their way: {sorted(_open_slots(now))}"
+            return f"slots are on their way: {now.moving()}"
+        if not now.settled or now.moving():
+            return f"not all is well: {_summary(now)}"
+        if unserved := SLOTS - sum(last - first + 1 for first, last, _ in now.shares()):
+            return f"{unserved} slots have no master"
         sights = [each.self_sight for each in now.members if each.self_sight is not None]
         epochs = [each.epoch for each in sights if "master" in each.flags]
         if len(set(epochs)) < len(epochs):
             return f"masters have the same epoch: {epochs}"
         return self._silent_writer(since)
-
-    def _slots_written(self) -> list[int]:
-        keys = [write.key for writer in self.writers for write in writer.writes]
-        return sorted({key_slot(key.encode()) for key in keys})
 
     def _lost(self) -> list[Lost]:
         found: list[Lost] = []
@@ -185,13 +184,18 @@ class ClusterRun(Run):
             )
         holder, since = write.node, lost.acknowledged
         for gain in owners[len(before) :]:
-            if write.key not in gain.keys:
-                if gain.name == holder:
-                    break
-                reason: Reason = "asynchronous replication" if gain.is_elected else "moved slot"
+            if write.key in gain.keys:
+                holder, since = gain.name, gain.time
+            elif gain.is_elected and gain.name != holder:
+                reason: Reason = "asynchronous replication"
                 return replace(lost, reason=reason, successor=gain.name, since=gain.time)
-            holder, since = gain.name, gain.time
-        return self._lost_by_holder(lost, holder, since)
+            else:
+                break
+        # A key that has just come with its slot is as young on the disk as one just written.
+        found = self._lost_by_holder(replace(lost, acknowledged=since), holder, since)
+        if found.reason == "unexplained" and self._disturbed & bit:
+            return replace(lost, reason="moved slot")
+        return replace(found, acknowledged=lost.acknowledged)
 
     def _compare(self) -> None:
         """Nobody writes any more: every replica must have as many keys as its master."""
@@ -221,32 +225,40 @@ def mend(lab: ClusterLab, now: ClusterSnapshot) -> None:
 
     Args:
         lab: the cluster.
-        now: as it is, all nodes well.
+        now: as it is, with all nodes in reach of each other.
 
     Raises:
         redis.RedisError: a node refuses.
     """
-    masters = [each.name for each in lab.masters]
-    for slot, ends in _open_slots(now).items():
-        owner = lab.nodes[now.owner(slot)]
-        for name in [name for name in masters if name != owner.name]:
-            client = lab.client(name)
+    masters = [own.name for each in now.members if (own := each.self_sight) and not own.master]
+    owners = {slot: now.owner(slot) for slot, _, _ in now.moving()}
+    # Who imports a slot has missed every change of its owner, and may refuse all keys for that.
+    for slot, owner in owners.items():
+        if not owner:
+            counts = {name: lab.tell(name, "COUNTKEYSINSLOT", slot) for name in masters}
+            owners[slot] = max(masters, key=counts.__getitem__)
+        for name in masters:
+            lab.tell(name, "SETSLOT", slot, "NODE", lab.id_of(owners[slot]))
+    for slot, owner in owners.items():
+        lab.tell(owner, "SETSLOT", slot, "STABLE")
+        where = (lab.nodes[owner].host, lab.nodes[owner].port, "", 0, _MOVE_TIMEOUT_MS, "REPLACE")
+        for name in [name for name in masters if name != owner]:
             while keys := lab.tell(name, "GETKEYSINSLOT", slot, KEYS_A_MOVE):
-                where = (owner.host, owner.port, "", 0, _MOVE_TIMEOUT_MS, "REPLACE")
-                client.execute_command("MIGRATE", *where, "KEYS", *keys)
-        for name in ends:
+                lab.tell(name, "SETSLOT", slot, "IMPORTING", lab.id_of(owner))
+                lab.client(name).execute_command("MIGRATE", *where, "KEYS", *keys)
             lab.tell(name, "SETSLOT", slot, "STABLE")
 
 
-def _open_slots(now: ClusterSnapshot) -> dict[int, list[str]]:
-    """The slots on their way, and the masters that say so."""
-    found: dict[int, list[str]] = {}
-    for each in now.members:
-        own = each.self_sight
-        if own is not None:
-            for slot, _ in (*own.migrating, *own.importing):
-                found.setdefault(slot, []).append(each.node.name)
-    return found
+def _all_reach_all(now: ClusterSnapshot) -> bool:
+    """Whether all nodes answer, nobody is taken to be down, and all agree on who follows whom."""
+    roles = [{name: seen.master for name, seen in each.sights.items()} for each in now.members]
+    sights = [seen for each in now.members for seen in each.sights.values()]
+    is_down = any(seen.suspected or seen.failed for seen in sights)
+    return not is_down and all(each == roles[0] for each in roles)
+
+
+def _bits(slots: Iterable[int]) -> int:
+    return sum(1 << slot for slot in slots)
 
 
 def _summary(now: ClusterSnapshot) -> str:

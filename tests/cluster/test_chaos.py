@@ -1,7 +1,5 @@
 """Fault schedules for a cluster: what is drawn, what the checks see, and one that goes well."""
 
-from dataclasses import replace
-
 import pytest
 
 from redislab.chaos.clusterchecks import ClusterChecks, Sight
@@ -46,30 +44,30 @@ def test_two_votes_and_two_winners_in_an_epoch_are_seen():
 def test_an_epoch_that_goes_back_and_a_key_that_is_nobodys_are_seen():
     checks = ClusterChecks()
     one = Sight("one", is_master=True, epoch=5, config_epoch=5, vote_epoch=4, slots=0b0011)
-    two = replace(one, name="two", config_epoch=3, slots=0b1100)
+    two = one._replace(name="two", config_epoch=3, slots=0b1100)
     assert checks.look(1.0, [one, two]) == [(one, 0b0011), (two, 0b1100)]
-    assert checks.look(2.0, [one, replace(two, slots=0b1110, config_epoch=6)])[0][1] == 0b0010
+    assert checks.look(2.0, [one, two._replace(slots=0b1110, config_epoch=6)])[0][1] == 0b0010
     checks.ended("one")
-    checks.look(3.0, [replace(one, epoch=4, config_epoch=4)])  # heard of, and not in its file
+    checks.look(3.0, [one._replace(epoch=4, config_epoch=4)])  # heard of, and not in its file
     assert not checks.failures
-    checks.look(4.0, [replace(one, epoch=3, config_epoch=4)])
+    checks.look(4.0, [one._replace(epoch=3, config_epoch=4)])
     assert checks.failures.pop().what == "the epoch of one goes back from 4 to 3"
     checks.ended("one")
-    checks.look(5.0, [replace(one, vote_epoch=3)])
+    checks.look(5.0, [one._replace(vote_epoch=3)])
     assert checks.failures.pop().what == "the vote_epoch of one goes back from 4 to 3"
 
-    checks.keys(6.0, one, used=0b0111, given=0b0100, elected=False)
+    checks.keys(6.0, one, used=0b0111, given=0b0100, inherited=0)
     assert not checks.failures
-    checks.keys(7.0, one, used=0b0111, given=0, elected=False)
+    checks.keys(7.0, one, used=0b0111, given=0, inherited=0)
     assert checks.failures.pop().what == "one has keys in slot 2, which it does not serve"
 
 
 def test_two_owners_in_an_epoch_are_noted_once():
     checks = ClusterChecks()
     one = Sight("one", is_master=True, epoch=5, config_epoch=5, vote_epoch=4, slots=0b0011)
-    two = replace(one, name="two", slots=0b0110)
+    two = one._replace(name="two", slots=0b0110)
     for time in (1.0, 2.0):
-        checks.look(time, [one, replace(two, epoch=5 + int(time))])
+        checks.look(time, [one, two._replace(epoch=5 + int(time))])
     assert [note.what for note in checks.notes] == [
         "one and two both serve slot 1 in epoch 5",
     ]

@@ -1,0 +1,71 @@
+"""What fault schedules come across in moves that are broken off: real nodes do the same."""
+
+import pytest
+import redis
+
+from redislab import ClusterLab
+from redislab.chaos.clusterrun import mend
+
+pytestmark = [
+    pytest.mark.turns(2),
+    pytest.mark.parametrize("world", ["sim", pytest.param("redis", marks=pytest.mark.redis)]),
+]
+
+KEY, SLOT = "{user1000}", 3443  # of redis-1
+
+
+def migrate(lab, timeout_ms=60_000, **options):
+    target = lab.find("redis-2")
+    lab.client("redis-1", **options).migrate(target.host, target.port, KEY, 0, timeout_ms)
+
+
+def move_half_way(lab):
+    """The key is at redis-2 and its replica, and the slot still belongs to redis-1."""
+    lab.client("redis-1").set(KEY, "Ann")
+    lab.tell("redis-2", "SETSLOT", SLOT, "IMPORTING", lab.id_of("redis-1"))
+    lab.tell("redis-1", "SETSLOT", SLOT, "MIGRATING", lab.id_of("redis-2"))
+    migrate(lab)
+    replica = lab.client("redis-5")
+    lab.wait_until(lambda _: replica.dbsize() == 1, 60)
+
+
+def test_who_imports_a_slot_is_down_after_a_failover_of_its_source(world):
+    with ClusterLab(world=world, node_timeout_ms=5000) as lab:
+        move_half_way(lab)
+        lab.failover("redis-4")
+        lab.wait_until(lambda _: "slots_assigned:16383" in lab.tell("redis-2", "INFO"), 60)
+        assert "CLUSTERDOWN" in lab.cli("GET name", "redis-2")
+
+        def is_mended(now):
+            mend(lab, now)
+            return now.settled and not now.moving()
+
+        lab.wait_until(is_mended, 60)
+        assert lab.client().get(KEY) == b"Ann"
+
+
+def test_a_replica_inherits_the_keys_of_a_move_but_not_the_move(world):
+    with ClusterLab(world=world, node_timeout_ms=5000) as lab:
+        move_half_way(lab)
+        lab.failover("redis-5")
+        now = lab.wait_until(lambda now: now.settled and "redis-5" in now.claims(), 60)
+        assert now.owner(SLOT) == "redis-1"
+        assert now.members[4].self_sight.importing == ()
+        assert lab.tell("redis-5", "COUNTKEYSINSLOT", SLOT) == 1
+
+
+def test_a_master_that_waits_in_migrate_is_taken_for_dead(world):
+    with ClusterLab(world=world, replicas=0, node_timeout_ms=2000) as lab:
+        lab.client("redis-1").set(KEY, "Ann")
+        waiting = lab.id_of("redis-1")
+        lab.pause("redis-2")
+        with pytest.raises(redis.TimeoutError):
+            migrate(lab, 600_000, socket_timeout=0.5)
+        ends = lab.now + 60
+        while not any(
+            line.startswith(waiting) and "fail?" in line
+            for line in lab.tell("redis-3", "NODES").splitlines()
+        ):
+            assert lab.now < ends
+            lab.run_for(0.25)
+        lab.kill("redis-1")
