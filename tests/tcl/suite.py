@@ -43,8 +43,12 @@ OUR_PROGRAM = (sys.executable, "-m", "redislab", "server")
 OUR_SENTINEL = (sys.executable, "-m", "redislab", "sentinel")
 
 _ESCAPES = re.compile(r"\x1b\[[0-9;]*m")
-# A line of the suites of Sentinel and cluster: the time, the test's name, and how it went.
-_TIMED_OUTCOME = re.compile(r"^\d\d:\d\d:\d\d> (.*?): .*?(OK$|FAILED|$)", re.MULTILINE)
+# A test of the suites of Sentinel and cluster: the time, its name, and how it went. What it prints
+# itself stands before that, up to many lines.
+_TIME = r"^\d\d:\d\d:\d\d> "
+_TIMED_OUTCOME = re.compile(
+    rf"{_TIME}([^\n]*?): .*?(OK$|FAILED|(?={_TIME})|\Z)", re.MULTILINE | re.DOTALL
+)
 _OUTCOME = re.compile(
     r"^\[(ok|err|exception)\]: (.*?)(?: \(\d+ ms\)| in tests/\S+\.tcl)?$", re.MULTILINE
 )
