@@ -11,6 +11,7 @@ How long a test may take grows with the machine (`patience.py`).
 
 from __future__ import annotations
 
+import gc
 import signal
 import zlib
 from collections.abc import Iterator
@@ -26,6 +27,8 @@ pytest_plugins = ["tests.again", "tests.times", "tests.turns"]
 
 
 def pytest_configure(config: pytest.Config) -> None:
+    # Python's 700 would send the collector through the same living objects again and again.
+    gc.set_threshold(20_000)
     # What a script starts in the background ignores Ctrl-C, and so would the programs that tests
     # start from there and stop with it.
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
@@ -75,6 +78,9 @@ def pytest_collection_finish(session: pytest.Session) -> Iterator[None]:
     yield
     for item, plain in ids:
         item._id = plain
+    # Modules and tests stay to the end, and each look at them takes the collector half a second.
+    gc.collect()
+    gc.freeze()
 
 
 def group(item: pytest.Item) -> str | None:

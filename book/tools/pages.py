@@ -9,6 +9,7 @@ keeps this process for as long as lessons come in:
 It makes a pass for each line of its input, and answers with a line of JSON: the warnings.
 """
 
+import gc
 import json
 import os
 import re
@@ -71,6 +72,8 @@ def main(source: Path, pages: Path, doctrees: Path) -> None:
     answers = os.fdopen(os.dup(sys.stdout.fileno()), "w", encoding="utf-8")
     # What an extension prints goes to the log, and not among the answers.
     os.dup2(sys.stderr.fileno(), sys.stdout.fileno())
+
+    gc.set_threshold(50_000)  # document trees are many objects, and nearly all of them stay
 
     from jupyter_book.config import get_final_config  # type: ignore[import-untyped]
     from sphinx.application import Sphinx

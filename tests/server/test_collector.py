@@ -47,7 +47,7 @@ def test_a_closed_connection_is_gone_at_once(commands):
 
 
 def test_it_collects_once_a_second():
-    was_enabled = gc.isenabled()
+    was_enabled, was_frozen = gc.isenabled(), gc.get_freeze_count()
     try:
         run = collector.take_over(hz=3)
         assert not gc.isenabled()
@@ -59,7 +59,8 @@ def test_it_collects_once_a_second():
         run()
         assert gc.get_freeze_count() >= frozen + len(kept)
     finally:
-        gc.unfreeze()
+        if not was_frozen:
+            gc.unfreeze()
         if was_enabled:
             gc.enable()
 

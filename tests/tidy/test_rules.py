@@ -7,6 +7,8 @@ import pytest
 
 from tests.tidy.tree import ROOT, files, name, tree
 
+pytestmark = pytest.mark.xdist_group("source")  # which one process parses, once
+
 NODE_CODE = (
     *("redislab/wire", "redislab/engine", "redislab/server"),
     *("redislab/ring", "redislab/worlds/sim"),
