@@ -267,7 +267,9 @@ class ClusterNode(Node):
         side, now = self.replication.replicaside, self.loop_time()
         if side.connected and side.link is not None:
             return int(now - side.link.last_io) * 1000
-        return int(now - (side.down_since or 0.0)) * 1000
+        if side.down_since is None:
+            return self.now_ms()  # never
+        return int(now - side.down_since) * 1000
 
     def follow(self, host: str, port: int) -> None:
         """Copy the data of this master from now on."""

@@ -157,7 +157,7 @@ class Node:
         self._postponed: dict[Client, list[bytes]] = {}
         self.asleep = False
         self._standing = 0  # how many pieces of work it stands still for
-        self._awake_at = self._slept = 0.0
+        self._awake_at, self._slept = -math.inf, 0.0  # a loop's clock may show less than 0
         self._warned_cross_protocol = float("-inf")
         self._handles: dict[asyncio.TimerHandle, None] = {}
         self.stopping = False

@@ -1,4 +1,4 @@
-"""What fault schedules come across in moves that are broken off: real nodes do the same."""
+"""What fault schedules come across in a cluster: real nodes do the same."""
 
 import pytest
 import redis
@@ -69,3 +69,29 @@ def test_a_master_that_waits_in_migrate_is_taken_for_dead(world):
             assert lab.now < ends
             lab.run_for(0.25)
         lab.kill("redis-1")
+
+
+def test_a_replica_that_has_just_changed_shards_is_elected_with_the_wrong_data(world):
+    with ClusterLab(world=world, node_timeout_ms=3000) as lab:
+        lab.client("redis-1").set(KEY, "Ann")
+        replica = lab.client("redis-4")
+        lab.wait_until(lambda _: replica.dbsize() == 1, 60)
+        lab.kill("redis-5")
+        lab.kill("redis-2")
+        lab.tell("redis-4", "REPLICATE", lab.id_of("redis-2"))
+        now = lab.wait_until(lambda now: "redis-4" in now.claims(), 90)
+        assert now.owner(SLOT) == "redis-1"
+        assert lab.tell("redis-4", "COUNTKEYSINSLOT", SLOT) == 1
+
+
+def test_a_replica_that_has_never_reached_its_master_does_not_stand(world):
+    with ClusterLab(world=world, node_timeout_ms=3000) as lab:
+        lab.kill("redis-4")
+        lab.kill("redis-1")
+        lab.restart("redis-4")
+
+        def has_given_up(_):
+            return any("longer than allowed" in line.text for line in lab.log_lines("redis-4"))
+
+        now = lab.wait_until(lambda now: has_given_up(now) or now.owner(SLOT), 90, every=1)
+        assert not now.owner(SLOT)

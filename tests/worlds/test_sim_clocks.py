@@ -2,6 +2,7 @@
 
 from random import Random
 
+from redislab import SingleLab
 from redislab.worlds.sim.hosts import HostClock
 
 
@@ -12,3 +13,12 @@ def test_a_timer_never_goes_off_before_its_clock_shows_the_time():
         clock.adjust(now, rate=random.uniform(0.95, 1.05), jump=random.uniform(-60, 60))
         due = clock.local(now) + random.uniform(0, 10)
         assert 0 <= clock.local(clock.true(due)) - due < 1e-9
+
+
+def test_a_node_starts_on_a_clock_that_was_set_back_before_the_beginning():
+    with SingleLab(world="sim") as lab:
+        (node,) = lab.nodes
+        lab.kill(node)
+        lab.jump(node, -60)
+        lab.restart(node)
+        assert lab.client(socket_timeout=1).ping()
