@@ -8,8 +8,9 @@
 Two things follow from how Redis Cluster works, and are only noted. Whoever is given a slot takes a
 new epoch without asking anybody (`clusterBumpConfigEpochWithoutConsensus` in `src/cluster.c` of
 Redis 7.0), which a replica may be elected with at the same moment. Until one of the two takes
-another epoch, both may name themselves the owner of that slot. And a replica that is elected before
-it has read that the keys of a slot have moved has them still.
+another epoch, both may name themselves the owner of that slot. And a replica that is elected keeps
+whatever keys it has: those of a slot that was on its way, or those of its former master, if it has
+just changed shards.
 """
 
 from __future__ import annotations

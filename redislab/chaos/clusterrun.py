@@ -7,7 +7,8 @@ may belong to two of them, and clients write again.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Iterable
+from collections.abc import Awaitable, Callable, Iterable, Iterator
+from contextlib import contextmanager
 from dataclasses import replace
 from typing import Any, cast
 
@@ -47,7 +48,7 @@ class ClusterRun(Run):
         self._dirty: dict[str, tuple[int, int]] = {}
         self._replicas: set[str] = set()  # as they were seen last
         self._inherited: dict[str, int] = {}  # the slots in which each had keys when it was elected
-        self._disturbed = 0  # the slots whose move was broken off
+        self._disturbed = 0  # the slots whose move was held up or broken off
         self.lab = ClusterLab(
             masters=setup.masters,
             replicas=setup.replicas,
@@ -116,13 +117,30 @@ class ClusterRun(Run):
             super()._act(action)
             return
         try:
-            if action.do == "reshard":
-                self._reshard(action)
-            else:
-                action.apply(self.lab)
+            with self._looking_on():
+                if action.do == "reshard":
+                    self._reshard(action)
+                else:
+                    action.apply(self.lab)
         except (redis.RedisError, LookupError, ValueError):
             self.refused += 1  # by a node that is down, cut off or no replica
         self._look()
+
+    @contextmanager
+    def _looking_on(self) -> Iterator[None]:
+        """Go on checking while a command waits, which a MIGRATE across a cut does for a minute."""
+        waits = self._world == "sim"
+
+        def look(loop: Any) -> None:
+            if waits:
+                self._look()
+                loop.schedule(loop.now + self._step, look, loop)
+
+        look(getattr(self.lab.place, "loop", None))
+        try:
+            yield
+        finally:
+            waits = False
 
     def _reshard(self, action: Action) -> None:
         """Give slots to the master of a node's shard, as far as it does not have them."""
@@ -143,7 +161,7 @@ class ClusterRun(Run):
             except redis.RedisError as failure:
                 return f"slots are on their way, and cannot be brought back: {failure}"
             return f"slots are on their way: {now.moving()}"
-        if not now.settled or now.moving():
+        if not now.settled or now.moving() or not _all_reach_all(now):
             return f"not all is well: {_summary(now)}"
         if unserved := SLOTS - sum(last - first + 1 for first, last, _ in now.shares()):
             return f"{unserved} slots have no master"
