@@ -20,9 +20,11 @@ endif
 # Which servers `make servers` tries: all.
 SERVERS ?=
 TESTS ?= tests
-# How many notebooks, and then tests, run at a time. Half of them wait for servers, browsers and
+# How many notebooks run at a time. Half of them wait for servers, browsers and
 # clocks, so two processors can do with more of them than two.
 JOBS  ?= 4
+# Tests wait more than notebooks do: three of them for every two of those.
+TEST_JOBS ?= $(shell expr $(JOBS) \* 3 / 2)
 # With which commit long tests have their turn: the last one, or a number. `TURN=` runs all of them,
 # and so does naming TESTS.
 TURN  ?= $(if $(filter tests,$(TESTS)),commit)
@@ -65,7 +67,7 @@ lab: venv ## open JupyterLab, at the first lesson
 test: lint ## run every check: website, notebooks, tests; the longest tests take turns
 	@$(PY) -m book.tools.build --jobs $(JOBS) --quick $(if $(WORLD),--world $(WORLD))
 	@echo "Running the tests"
-	@$(PY) -m pytest -q -n $(JOBS) --dist loadgroup --no-loadscope-reorder \
+	@$(PY) -m pytest -q -n $(TEST_JOBS) --dist loadgroup --no-loadscope-reorder \
 		--again $(if $(TURN),--turn $(TURN)) $(if $(TIMES),--times _build/times.tsv) $(TESTS)
 
 test-all: ## all that takes turns, notebooks in full in every world, every server, long chaos
@@ -73,6 +75,7 @@ test-all: ## all that takes turns, notebooks in full in every world, every serve
 	@$(MAKE) --no-print-directory test TURN=
 	@$(MAKE) --no-print-directory servers
 	@$(MAKE) --no-print-directory chaos
+	@$(MAKE) --no-print-directory chaos LAB=cluster
 
 lint: venv-test ## ruff and mypy
 	@echo "Checking the code"

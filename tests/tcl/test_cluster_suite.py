@@ -14,16 +14,24 @@ from tests.tcl.suite import OUR_PROGRAM, run_cluster_units, run_unit_with_progra
 
 pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(2000)]
 
-# Units that share their nodes, and how many tests they have at the least.
+# Units that share their nodes, and how many tests they have at the least. Redis has switched 20 and
+# 21 off itself.
 GROUPS = {
     ("00", "01", "02"): 44,
     ("03",): 140,
+    ("04",): 16,
     ("05", "06"): 42,
     ("07", "08"): 49,
     ("09", "11"): 24,
+    ("10",): 45,
+    ("12-",): 13,
+    ("12.1",): 13,
     ("13", "14"): 25,
+    ("15", "17"): 23,
+    ("16", "22"): 27,
     ("18", "19", "23", "26", "29"): 46,
     ("24", "25"): 21,
+    ("27", "28"): 31,
 }
 # Of each unit of the ordinary suite, how many tests it has.
 UNITS = {
