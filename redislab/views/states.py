@@ -12,10 +12,11 @@ from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
-from typing import Any
+from typing import Any, Literal
 
 from redislab.cluster import migration
 from redislab.cluster.election import TABLE as ELECTION
+from redislab.cluster.migration import SlotState
 from redislab.sentinel.failover import TABLE as FAILOVER
 from redislab.sentinel.failover import Outcome
 from redislab.sentinel.model import FailoverState
@@ -206,14 +207,31 @@ def election(*, title: str = "How a replica is elected") -> StatesView:
     return StatesView(machine, title=title, says=says)
 
 
-def slot_migration(*, title: str = "What CLUSTER SETSLOT does to a slot") -> StatesView:
-    """The states of a slot at one master, without the commands that change nothing."""
+_PATHS = {
+    "target": (SlotState.ELSEWHERE, SlotState.IMPORTING, SlotState.OWNED),
+    "source": (SlotState.OWNED, SlotState.MIGRATING, SlotState.ELSEWHERE),
+}
+
+
+def slot_migration(end: Literal["source", "target"], *, title: str = "") -> StatesView:
+    """What CLUSTER SETSLOT does to a slot at one end of a move: the ways into and out of the move.
+
+    Raises:
+        ValueError: there is no such end.
+    """
+    if end not in _PATHS:
+        raise ValueError(f"the ends of a move are 'source' and 'target', not {end!r}")
+    path = _PATHS[end]
     machine = {
-        state.value: {form.value: to.value for form, to in ways.items() if to is not state}
-        for state, ways in migration.TABLE.items()
+        state.value: {
+            form.value: to.value
+            for form, to in migration.TABLE[state].items()
+            if (state is path[1]) != (to is path[1])
+        }
+        for state in path
     }
-    says = {state.value: words for state, words in migration.ANSWERS.items()}
-    return StatesView(machine, title=title, says=says)
+    says = {state.value: migration.ANSWERS[state] for state in path}
+    return StatesView(machine, title=title or f"CLUSTER SETSLOT at the {end}", says=says)
 
 
 def walk_failover(events: Iterable[Event], sentinel: str) -> list[Walk]:

@@ -4,6 +4,7 @@ import pytest
 
 from redislab import ClusterLab
 from redislab.labs.clusterstate import in_shares, read_sights
+from redislab.views import slot_migration
 from redislab.views.fallback import fallback_html
 
 
@@ -88,3 +89,13 @@ def test_a_slot_is_on_its_way_as_soon_as_one_end_says_so():
             lab.tell(name, "SETSLOT", 7, form, lab.id_of(other))
             view.watch.sample()
             assert view.recording.frames[-1].state["moving"] == [[7, "redis-1", "redis-2"]]
+
+
+def test_the_picture_of_a_move_has_the_ways_of_one_end():
+    assert slot_migration("target").recording.meta["edges"] == [
+        ["elsewhere", "IMPORTING", "importing"],
+        ["importing", "NODE itself", "owned"],
+        ["importing", "STABLE", "elsewhere"],
+    ]
+    with pytest.raises(ValueError, match="'source' and 'target', not 'old'"):
+        slot_migration("old")
