@@ -13,7 +13,6 @@ another time) need.
 from __future__ import annotations
 
 import asyncio
-import math
 from contextvars import Context, ContextVar, copy_context
 from typing import TYPE_CHECKING, Literal
 
@@ -23,6 +22,8 @@ if TYPE_CHECKING:
     from redislab.worlds.sim.work import Worker
 
 CURRENT: ContextVar[Process | None] = ContextVar("redislab_process", default=None)
+
+_LEAST_WAIT_SECONDS = 1e-7
 
 
 class HostClock:
@@ -44,10 +45,17 @@ class HostClock:
 
     def true(self, local: float) -> float:
         """The true time at which the clock will show `local`."""
-        true = self._true + (local - self._local) / self.rate
-        # Never early by rounding: who then waits for the rest would do so forever, at one instant.
-        while self.local(true) < local:
-            true += math.ulp(max(abs(true), abs(local), abs(self._local), self._true))
+        return self._true + (local - self._local) / self.rate
+
+    def due(self, local: float, now: float) -> float:
+        """The true time for a timer that is set `now`, to go off when the clock shows `local`.
+
+        Rounding may make it a hair early. Who then waits for the rest must not find that no time
+        passes, or it would do so forever.
+        """
+        true = self.true(local)
+        if true <= now and self.local(now) < local:
+            return now + _LEAST_WAIT_SECONDS
         return true
 
     def adjust(self, now: float, *, rate: float | None = None, jump: float = 0.0) -> None:

@@ -166,7 +166,7 @@ class SimLoop(asyncio.BaseEventLoop):
         if self.skewed:
             process = CURRENT.get()
             if process is not None:
-                when = process.host.clock.true(when)
+                when = process.host.clock.due(when, self._now)
         self._sequence += 1
         heapq.heappush(self._timers, (when, self._sequence, timer, None, None))
         return timer
