@@ -3,6 +3,7 @@
 import shutil
 
 import pytest
+import redis
 
 from redislab import StackLab
 from redislab.worlds.floating import FORGET_SECONDS
@@ -123,12 +124,19 @@ def test_it_is_the_same_with_real_sockets_and_real_programs(world):
     with StackLab(world=world, seed=3, password="secret", **QUICK) as lab:
         load = lab.load(rate=50)
         lab.wait_until(lambda _: len(load.answered) > 20, timeout=60, every=0.5)
+        # The load may miss a restart, which can fit between two of its requests.
+        held = lab.client().connection_pool.get_connection()
         lab.kill("redis-1")
         is_told = lambda now: set(now.shard("shard-1").targets.values()) == {"redis-3"}  # noqa: E731
         lab.wait_until(is_told, timeout=60, every=0.5)
-        lost = [each for each in load.failed if each.error.startswith("ConnectionError")]
         # Ours reads its file with the client connected. nutcracker is started anew.
-        assert bool(lost) == (world == "redis")
+        if world == "redis":
+            with pytest.raises(redis.ConnectionError):
+                held.can_read(timeout=60)
+        else:
+            held.send_command("PING")
+            assert held.read_response() == b"PONG"
+            assert not [each for each in load.failed if each.error.startswith("ConnectionError")]
         lab.kill("proxy-1")
         lab.wait_until(lambda now: now.holders == ("proxy-2",), timeout=60, every=0.5)
         moved = lab.now

@@ -274,9 +274,15 @@ def test_nothing_fails_in_these_schedules(first):
         assert report.reads
 
 
-@pytest.mark.turns(4)
 def test_a_server_whose_clock_was_set_back_syncs_late_and_its_losses_say_so():
-    report = carry_out(draw(507, 600.0))
+    actions = (
+        Action(1.0, "kill", "redis-2"),
+        Action(1.0, "kill", "redis-3"),
+        Action(2.0, "jump", "redis-1", seconds=-40.0),
+        Action(9.0, "power_off", "redis-1", kept=0.0),
+        Action(9.5, "restart", "redis-1"),
+    )
+    report = carry_out(Schedule(7, 12.0, actions=actions))
     assert report.is_good, f"{report.line()}\n{report.failures}"
     lost = [each for each in report.lost if each.reason == "power failure"]
     assert max(each.since - each.acknowledged for each in lost) > 2.5
