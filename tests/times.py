@@ -13,6 +13,7 @@ from collections import Counter
 from collections.abc import Iterator
 from pathlib import Path
 
+import psutil
 import pytest
 
 SHOWN = 25
@@ -35,6 +36,12 @@ def processor_seconds() -> float:
     return sum(os.times()[:4])
 
 
+def machine_seconds() -> float:
+    """Return how long all processors have been busy, whoever kept them so."""
+    times = psutil.cpu_times()
+    return times.user + times.system + getattr(times, "nice", 0.0)
+
+
 class Times:
     """Measures where tests run, and adds up where their results come together."""
 
@@ -44,6 +51,7 @@ class Times:
         self.costs: dict[str, tuple[float, float]] = {}
         self.began = time.monotonic()
         self.begun = (0.0, 0.0)
+        self.machine_began = machine_seconds()
 
     def pytest_collection_finish(self) -> None:
         self.costs[FOUND] = processor_seconds(), time.monotonic() - self.began
@@ -89,6 +97,9 @@ class Times:
             files[name.partition("::")[0]] += used
         write = terminalreporter.write_line
         terminalreporter.write_sep("=", f"{files.total() / 60:.1f} minutes of processor time")
+        # Nobody waits for a browser's renderers, or for the servers of a suite that is killed.
+        others = machine_seconds() - self.machine_began - files.total()
+        write(f"{others:8.1f} s  more on this machine: browsers, daemons, and what is not ours")
         for name, used in files.most_common(SHOWN):
             write(f"{used:8.1f} s  {name}")
         terminalreporter.write_sep("-", "tests")

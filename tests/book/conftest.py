@@ -30,6 +30,7 @@ FLAGS = (
     "--disable-background-networking",
     "--disable-component-update",
     "--disable-sync",
+    "--disable-smooth-scrolling",  # each of its frames is drawn by the processor here
     "--disable-features=BackForwardCache",  # or the labs of pages that were left stay in memory
     "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
 )
@@ -168,5 +169,9 @@ class Reader:
 
 @pytest.fixture
 def reader(chromium, address):
-    """Return a reader at the browser."""
-    return Reader(chromium, address)
+    """Return a reader at the browser, who leaves nothing running there."""
+    yield Reader(chromium, address)
+    # A lab would play on, and a service worker would store every file of every later page.
+    chromium.get("about:blank")
+    kept = {"origin": address, "storageTypes": "service_workers,cache_storage"}
+    chromium.execute_cdp_cmd("Storage.clearDataForOrigin", kept)

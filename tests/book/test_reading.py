@@ -13,6 +13,7 @@ SHORT = [f"{lesson.name}.html" for lesson in lessons(ROOT) if lesson.minutes is 
 HEIGHT_MAX = 20_000  # pixels of a lesson on a laptop: more is not finished in one sitting
 
 
+@pytest.mark.turns(2)  # every page each time, in one of the two sizes
 @pytest.mark.parametrize(
     ("size", "themes"),
     [(LAPTOP, ("light", "dark")), (PHONE, ("dark", "light"))],
@@ -89,6 +90,7 @@ return [...document.querySelectorAll("button, a[href], input, select, summary")]
 """Controls that a screen reader could not name."""
 
 
+@pytest.mark.turns(3)
 @pytest.mark.parametrize("page", LESSONS)
 def test_replays_play_pause_change_speed_and_slide(reader, page):
     reader.open(page)
@@ -141,6 +143,7 @@ def test_replays_play_pause_change_speed_and_slide(reader, page):
     assert reader.complaints() == []
 
 
+@pytest.mark.turns(3)
 @pytest.mark.parametrize("page", LESSONS)
 def test_what_gives_a_prediction_away_is_covered_until_it_is_made(reader, page):
     covers = "return [...document.querySelectorAll('.lab-cover')].length"

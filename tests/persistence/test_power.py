@@ -266,6 +266,6 @@ def test_a_rewrite_whose_disk_goes_away_ends_without_an_error_of_ours(
             lab.disk().detach()
             lab.run_for(1)
             logged += lab.log()
-        gc.collect()
+    gc.collect()
     assert "never retrieved" not in caplog.text
     assert "appendonly.aof.2.base.rdb length. stat: Bad file descriptor" in logged
