@@ -49,7 +49,7 @@ help: ## list these commands
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-10s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 	@echo
 	@echo "  Settings: PORT=8000 (a free one if it is taken)  WORLD=sim|live|redis (for the notebooks)"
-	@echo "            PYTHON=python3.12  TESTS=tests/wire  JOBS=4  TIMES=1"
+	@echo "            PYTHON=python3.12  TESTS=tests/wire  JOBS=4  TEST_JOBS=6  TIMES=1"
 	@echo "            SERVER=pip (a real server without installing Redis; or a path to one)"
 
 book: venv ## run the notebooks, build the website, serve it and print its address

@@ -149,10 +149,7 @@ def run_sentinel_units(
     with _work_folder(source) as folder:
         _put_program(folder, "redis-sentinel", sentinel)
         _put_program(folder, "redis-server", server)
-        _give_time_to_start(folder)
-        chosen = [word for unit in units for word in ("--single", f"tests/{unit}")]
-        output, finished = _run_command(folder, ["./runtest-sentinel", *chosen], timeout_s)
-    return read_timed_outcome(output, finished=finished)
+        return _run_instances(folder, "./runtest-sentinel", units, timeout_s)
 
 
 def run_cluster_units(
@@ -168,14 +165,20 @@ def run_cluster_units(
     """
     with _work_folder(source) as folder:
         _put_program(folder, "redis-server", program)
-        _give_time_to_start(folder)
-        chosen = [word for unit in units for word in ("--single", f"tests/{unit}")]
-        # Its own ports are for all runs the same, and some of them the kernel's.
-        with port_block() as ports:
-            instances = folder / "tests" / "instances.tcl"
-            _change(instances, "redis_base_port 30000", f"redis_base_port {ports[0]}")
-            _change(instances, "redis_port_count 1024", f"redis_port_count {len(ports)}")
-            output, finished = _run_command(folder, ["./runtest-cluster", *chosen], timeout_s)
+        return _run_instances(folder, "./runtest-cluster", units, timeout_s)
+
+
+def _run_instances(folder: Path, suite: str, units: tuple[str, ...], timeout_s: float) -> Outcome:
+    """Run units of one of the two suites that start all their processes at the beginning."""
+    _give_time_to_start(folder)
+    chosen = [word for unit in units for word in ("--single", f"tests/{unit}")]
+    # Its own ports are for all runs the same, and some of them the kernel's.
+    with port_block() as ports:
+        instances = folder / "tests" / "instances.tcl"
+        _change(instances, "sentinel_base_port 20000", f"sentinel_base_port {ports[0]}")
+        _change(instances, "redis_base_port 30000", f"redis_base_port {ports[0]}")
+        _change(instances, "redis_port_count 1024", f"redis_port_count {len(ports)}")
+        output, finished = _run_command(folder, [suite, *chosen], timeout_s)
     return read_timed_outcome(output, finished=finished)
 
 
