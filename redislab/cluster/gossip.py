@@ -30,9 +30,9 @@ def send_ping(membership: Membership, link: Link | None, kind: Kind) -> None:
     if link is None:
         return
     host, cluster = membership.host, membership.cluster
+    # A ping counts as sent even while the connection is being made: so a dead node is found out.
     if not link.is_inbound and kind is Kind.PING and link.member is not None:
         link.member.ping_sent = host.now_ms()
-    # A ping counts as sent even while the connection is being made: so a dead node is found out.
     if link.transport is not None:
         gossip = tuple(map(_entry, _chosen(membership)))
         message = Message(kind, membership.header(), gossip, cluster.myself.hostname)

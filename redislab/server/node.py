@@ -273,9 +273,12 @@ class Node:
 
     def call_later(self, seconds: float, call: Callable[[], None]) -> asyncio.TimerHandle:
         """`loop.call_later`, cancelled when the node ends; a late call has all read before."""
+        handle: asyncio.TimerHandle
 
         def run() -> None:
+            nonlocal handle
             self._handles.pop(handle, None)
+            del handle  # leaves no cycle
             call()
 
         handle = call_later(self.loop, seconds, run)

@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import asyncio
 from collections.abc import Callable
+from functools import partial
 from typing import Any, Final
 
 # A timer that goes off later than this tells of a program that was busy or stopped.
@@ -44,16 +45,21 @@ def call_later(
         options: for that.
     """
     due = loop.time() + seconds
+    handle: asyncio.TimerHandle
 
     def run() -> None:
+        nonlocal handle
+        mine = handle
+        del handle  # which holds this function: every timer would leave a cycle to the collector
         if loop.time() - due < _LATE_S:
             call()
         else:
-            after_reading(loop, go_on)
-
-    def go_on() -> None:
-        if not handle.cancelled():
-            call()
+            after_reading(loop, partial(_unless_cancelled, mine, call))
 
     handle = (timer or loop.call_later)(seconds, run, **options)
     return handle
+
+
+def _unless_cancelled(handle: asyncio.TimerHandle, call: Callable[[], object]) -> None:
+    if not handle.cancelled():
+        call()
