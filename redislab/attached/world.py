@@ -24,7 +24,8 @@ from redislab.worlds.base import (
     NodeSpec,
     WorldError,
 )
-from redislab.worlds.clients import RoutedAsyncConnection, RoutedConnection, connections_of, routed
+from redislab.worlds.clients import RoutedAsyncConnection, RoutedConnection, routed
+from redislab.worlds.kept import connections_of
 from redislab.worlds.programs import Server
 from redislab.worlds.real import RealNode, RealWorld
 from redislab.worlds.routes import Dialing, Site

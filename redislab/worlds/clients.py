@@ -5,7 +5,6 @@ What that way is, `routes.py` knows.
 
 from __future__ import annotations
 
-import contextlib
 import socket
 from collections.abc import Callable
 from typing import Any
@@ -14,7 +13,6 @@ import redis
 import redis.asyncio
 
 from redislab.worlds.background import OWNER
-from redislab.worlds.base import AnyClient
 from redislab.worlds.routes import Dialing
 
 Dial = Callable[[str, int], Dialing | None]
@@ -63,27 +61,3 @@ class RoutedAsyncConnection(redis.asyncio.Connection):
 def routed(base: type[Any], dial: Dial) -> type[Any]:
     """A class of connections that find their way so."""
     return type(f"Lab{base.__name__}", (base,), {"dial": staticmethod(dial)})
-
-
-def close_client(client: AnyClient) -> None:
-    """Close a client's connections, whichever loop they belong to."""
-    if isinstance(client, redis.Redis):
-        client.close()
-        return
-    if isinstance(client, redis.asyncio.RedisCluster):
-        client._initialize = True  # as after `aclose`, or it complains when it is collected
-    for connection in connections_of(client):
-        writer = connection._writer
-        if writer is not None and not writer._loop.is_closed():
-            # Its loop may have been closed since we looked.
-            with contextlib.suppress(RuntimeError):
-                writer._loop.call_soon_threadsafe(connection._close)
-
-
-def connections_of(client: redis.asyncio.Redis | redis.asyncio.RedisCluster) -> list[Any]:
-    """All connections that an asyncio client has made."""
-    if isinstance(client, redis.asyncio.RedisCluster):
-        nodes = [*client.get_nodes(), *client.nodes_manager.startup_nodes.values()]
-        return [connection for node in nodes for connection in node._connections]
-    pool: Any = client.connection_pool
-    return [*pool._available_connections, *pool._in_use_connections]

@@ -30,6 +30,7 @@ from redislab.worlds.base import (
     directions,
 )
 from redislab.worlds.floating import Floating
+from redislab.worlds.kept import pool_of
 from redislab.worlds.programs import Server, own_server
 from redislab.worlds.proxies import changed, is_proxy
 
@@ -201,9 +202,7 @@ class CommonWorld(ABC, Generic[NodeT]):
             ValueError: a timeout is none.
         """
         # redis-py looks at them when it connects, and that may be in a task that nobody waits for.
-        is_cluster = isinstance(client, redis.asyncio.RedisCluster)
-        told: Any = client
-        pool = told.startup_nodes[0] if is_cluster else told.connection_pool
+        pool = pool_of(client)
         options = pool.connection_kwargs
         for name in ("socket_timeout", "socket_connect_timeout"):
             if options.get(name) is not None:

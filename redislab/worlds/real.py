@@ -47,13 +47,13 @@ from redislab.worlds.clients import (
     Dial,
     RoutedAsyncConnection,
     RoutedConnection,
-    close_client,
     routed,
 )
 from redislab.worlds.common import CommonWorld
 from redislab.worlds.datafiles import empty, read_files
 from redislab.worlds.dialers import finder
 from redislab.worlds.floating import Floating
+from redislab.worlds.kept import close_client
 from redislab.worlds.nodes import (
     Directives,
     asked_port,

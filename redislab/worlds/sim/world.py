@@ -31,6 +31,7 @@ from redislab.worlds.base import (
 )
 from redislab.worlds.common import CommonWorld
 from redislab.worlds.floating import Floating
+from redislab.worlds.kept import aclose_client
 from redislab.worlds.nodes import (
     Directives,
     LogLines,
@@ -518,14 +519,7 @@ def _directives(node: _SimNode) -> Directives:
 
 async def _close_all(clients: list[AnyClient]) -> None:
     for client in clients:
-        if isinstance(client, redis.Redis):
-            client.close()
-        else:
-            await client.aclose()
-        if isinstance(client, redis.asyncio.RedisCluster):
-            # After a failure it takes itself to be closed, and is not.
-            await client.nodes_manager.aclose()
-            await client.nodes_manager.aclose("startup_nodes")
+        await aclose_client(client)
 
 
 async def _within(coroutine: Coroutine[Any, Any, T], seconds: float) -> T:
