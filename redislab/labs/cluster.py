@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, Unpack
 
@@ -12,6 +11,7 @@ import redis.asyncio
 from redislab.cluster.slots import ALL, key_slot
 from redislab.labs.arguments import WorldName, WorldOptions, warn
 from redislab.labs.base import Named
+from redislab.labs.clusterevents import event_in
 from redislab.labs.clusterplans import THRESHOLD_PERCENT, check_agreed, rebalance_plan, reshard_plan
 from redislab.labs.clusterstate import ClusterSnapshot, Member, Sight, read_sights
 from redislab.labs.clusterwriter import ClusterWriter, reigns_over
@@ -34,18 +34,6 @@ MOVE_SECONDS = 60.0
 """And so long it may take."""
 CLIENT_TIMEOUT_SECONDS = 1.0
 _TIMEOUTS = dict.fromkeys(("socket_timeout", "socket_connect_timeout"), CLIENT_TIMEOUT_SECONDS)
-
-# What a node's log tells of the cluster: the event's name, and the line.
-_TOLD = (
-    ("failed", re.compile(r"Marking node (?P<id>\w{40}) as failing")),
-    ("back", re.compile(r"Clear FAIL state for node (?P<id>\w{40})")),
-    ("election", re.compile(r"Starting a failover election for epoch \d+")),
-    ("vote", re.compile(r"Failover auth granted to (?P<id>\w{40})")),
-    ("elected", re.compile(r"Failover election won")),
-    ("demoted", re.compile(r"Reconfiguring myself as a replica of (?P<id>\w{40})")),
-    ("adopted", re.compile(r"Migrating to orphaned master (?P<id>\w{40})")),
-    ("state", re.compile(r"Cluster state changed: \w+")),
-)
 
 
 class ClusterLab(FailoverLab[ClusterWriter]):
@@ -203,6 +191,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             weights: By master, such as `{"redis-1": 2}`. The others have 1, and 0 empties a master.
             use_empty_masters: Masters without slots get a share, too.
             threshold: Nothing moves if every master is within so many percent of its share.
+                0 evens out any difference; redis-cli takes a 0 as "never".
 
         Returns:
             What has moved: the source's name, the target's, and how many slots.
@@ -273,7 +262,9 @@ class ClusterLab(FailoverLab[ClusterWriter]):
                 raise ValueError(f"{name} serves slots: move them away first, with reshard")
             gone = self.id_of(name)
             for replica in self.replicas_of(name):
-                neediest = min(self.masters, key=lambda master: len(self.replicas_of(master)))
+                now = self.ask()
+                followed = [own.master for each in now.members if (own := each.self_sight)]
+                neediest = min(now.claims(), key=followed.count)
                 self.tell(replica, "REPLICATE", self.id_of(neediest))
             for each in self.nodes.values():
                 if each.name != name and self._world.state(each.name) == "running":
@@ -389,12 +380,9 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         found = []
         for name in self.nodes:
             for line in self.log_lines(name):
-                for kind, pattern in _TOLD:
-                    told = pattern.search(line.text)
-                    if told is not None:
-                        about = told.groupdict().get("id") or ""
-                        detail = names.get(about, told[0])
-                        found.append(Event(line.time, name, kind, detail))
+                if (told := event_in(line.text)) is not None:
+                    kind, about, words = told
+                    found.append(Event(line.time, name, kind, names.get(about, words)))
         return found
 
     def snapshot(self) -> ClusterSnapshot:

@@ -5,13 +5,12 @@ They follow `redis-cli --cluster` (`src/redis-cli.c` of Redis 7.0).
 
 from __future__ import annotations
 
-import math
 from collections.abc import Mapping
 from itertools import cycle, islice
-from numbers import Real
 
 from redislab.cluster.slots import lowest, numbers
 from redislab.labs.clusterstate import ClusterSnapshot
+from redislab.labs.scenarios.reading import number
 from redislab.wire.bus import SLOTS
 
 THRESHOLD_PERCENT = 2.0
@@ -33,10 +32,9 @@ def rebalance_plan(
     Raises:
         ValueError: a number makes no sense, or not every slot has one master that answers.
     """
-    given: dict[str, object] = {f"the weight of {name}": weight for name, weight in weights.items()}
-    for what, value in (given | {"threshold": threshold}).items():
-        if not isinstance(value, Real) or not 0 <= float(value) < math.inf:
-            raise ValueError(f"{what} is a number, 0 or more, not {value!r}")
+    number(threshold, "threshold")
+    for name, given in weights.items():
+        number(given, f"the weight of {name}")
     if strangers := [name for name in weights if name not in counts]:
         raise ValueError(
             f"{strangers[0]} has a weight, but only {', '.join(counts)} take part; a master"

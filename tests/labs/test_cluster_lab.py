@@ -1,6 +1,10 @@
 """A lab with a cluster: in every world, and with real nodes and ours in one cluster."""
 
+import asyncio
+import gc
+
 import pytest
+import redis
 import redis.asyncio
 from redis.asyncio.retry import Retry
 from redis.backoff import NoBackoff
@@ -218,3 +222,30 @@ def test_no_slot_is_moved_whose_keys_may_be_elsewhere():
         lab.wait_until(lambda now: now.owner(0) == "redis-4", 30, every=1)
         with pytest.raises(ValueError, match="does not agree that redis-1 owns slot 0"):
             lab.reshard("redis-2", [0], "redis-1")
+
+
+def test_a_reshard_that_breaks_off_is_in_the_scenario():
+    with ClusterLab(replicas=0) as lab:
+        lab.writer(rate=50)
+        lab.run_for(1)
+        [key, *_] = lab.client("redis-1").keys()
+        slot = lab.tell("redis-1", "KEYSLOT", key)
+        lab.cut("redis-1", "redis-2")
+        with pytest.raises(redis.ResponseError, match="IOERR"):
+            lab.reshard("redis-2", [slot], timeout=0.2)
+        with ClusterLab.from_scenario(lab.scenario().to_json()) as again:
+            assert list(again.ask().moving()) == [(slot, "redis-1", "redis-2")]
+
+
+def test_timers_that_have_gone_off_do_not_wait_for_the_collector():
+    def timers():
+        return sum(type(each) is asyncio.TimerHandle for each in gc.get_objects())
+
+    with ClusterLab() as lab:
+        gc.disable()
+        try:
+            before = timers()
+            lab.run_for(5)  # 600 go off
+            assert timers() - before < 30
+        finally:
+            gc.enable()

@@ -14,7 +14,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Iterable, Mapping
-from dataclasses import asdict, dataclass, field
+from dataclasses import asdict, dataclass, field, replace
 from numbers import Integral, Real
 from typing import TYPE_CHECKING, Any, Literal
 
@@ -109,7 +109,7 @@ class Action:
         between: the hosts that are on no side of it.
         times: how many looks there are, one after the other.
         every: seconds from the end of a look to the next one.
-        refused: what the answer was, if nothing came of it.
+        refused: what the answer was, if a node refused it or broke it off.
     """
 
     at: float
@@ -177,6 +177,18 @@ class Action:
                     getattr(lab, self.do)(self.a)
             case _:
                 getattr(its, self.do)(*([self.a] if self.a else []), **self.options)
+
+    def renamed(self, names: Mapping[str, str]) -> Action:
+        """The same with other names for some hosts."""
+        if not names:
+            return self
+
+        def anew(*hosts: str) -> tuple[str, ...]:
+            return tuple(names.get(host, host) for host in hosts)
+
+        a, b = anew(self.a, self.b)
+        sides = tuple(anew(*side) for side in self.sides)
+        return replace(self, a=a, b=b, sides=sides, between=anew(*self.between))
 
     def code(self) -> str:
         """The line of Python that does it; empty for a look. What was refused is a remark."""

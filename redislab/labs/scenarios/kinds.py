@@ -51,6 +51,7 @@ class Kind:
         own: what can be done to it beside what can be done to every lab.
         bounds: the least and the most of arguments that are whole numbers.
         learns_by_looking: whether some of what happens is known only to a lab that looks often.
+        named_by_port: whether its servers are named after their ports, which only "sim" repeats.
     """
 
     name: str
@@ -60,6 +61,7 @@ class Kind:
     own: tuple[Do, ...]
     bounds: Mapping[str, tuple[int, int]]
     learns_by_looking: bool = False
+    named_by_port: bool = False
 
     @property
     def can(self) -> tuple[Do, ...]:
@@ -74,6 +76,13 @@ class Kind:
     def usual(self) -> dict[str, Any]:
         """The arguments, as they are if nobody says otherwise; the seed is none of them."""
         return {k: v for k, v in defaults(self.made_by.__init__).items() if k != "seed"}
+
+    def names_by_place(self, setup: Mapping[str, Any], many: int) -> list[str]:
+        """What a scenario calls so many servers that are named after ports; else empty.
+
+        It calls them as "sim" does, in the order of their start, whichever ports they had.
+        """
+        return _ports(setup, many) if self.named_by_port else []
 
     def setup_of(self, arguments: Mapping[str, Any]) -> dict[str, Any]:
         """The arguments of a lab as plain data, without those that are as they would be anyhow.
@@ -135,6 +144,7 @@ SINGLE = Kind(
     lambda given: _ports(given, 1),
     own=("say", "cli"),
     bounds={"port": (0, 65_535)},
+    named_by_port=True,
 )
 REPLICATION = Kind(
     "replication",
@@ -143,6 +153,7 @@ REPLICATION = Kind(
     lambda given: _ports(given, given["replicas"] + 1),
     own=("say", "cli", "write_for", "promote", "follow", "add_replica"),
     bounds={"replicas": (0, NODES_MAX)},
+    named_by_port=True,
 )
 SENTINEL = Kind(
     "sentinel",

@@ -9,6 +9,7 @@ import json
 import math
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, fields, replace
+from numbers import Real
 from typing import Any
 
 from redislab.labs.scenarios.actions import Action
@@ -110,7 +111,7 @@ def number(told: object, name: str, least: float = 0.0) -> float:
     Raises:
         ValueError: it is none, or below the least.
     """
-    fits = isinstance(told, int | float) and not isinstance(told, bool) and math.isfinite(told)
+    fits = not isinstance(told, bool) and isinstance(told, Real) and math.isfinite(told)
     if not fits or told < least:  # type: ignore[operator]
         more = "" if least == -math.inf else f", {least:g} or more"
         raise ValueError(f"{name} is a number{more}, not {_short(told)}")

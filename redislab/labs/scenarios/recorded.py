@@ -5,7 +5,7 @@ enough to have every byte of it again, if the lab's own looks are repeated too: 
 messages, and time passes while they are under way. So they are written down as well, but many at a
 steady pace as one.
 
-What a cell does with a client of its own is not seen here.
+What a cell says with a client of its own is heard only in labs that ask for it (`spoken.py`).
 """
 
 from __future__ import annotations
@@ -254,7 +254,10 @@ class RecordedLab(NetworkLab):
                 f" {SPOKEN_BYTES_MAX // 2**20} MB"
             )
         setup = self.kind.setup_of(self._arguments)
-        return Scenario(self.seed, self.now, setup, plain_actions(self.actions), self.kind.name)
+        called = self.kind.names_by_place(setup, len(self.nodes))
+        names = dict(zip(self.nodes, called, strict=False))
+        actions = plain_actions(each.renamed(names) for each in self.actions)
+        return Scenario(self.seed, self.now, setup, actions, self.kind.name)
 
     @classmethod
     def from_scenario(
@@ -366,14 +369,19 @@ class RecordedLab(NetworkLab):
 
     @contextmanager
     def done(self, do: Do, a: str = "", **options: Any) -> Iterator[None]:
-        """Something is done that is written down as a whole, unless it raises an exception.
+        """Something is done that is written down as a whole, unless the lab itself refuses it.
 
-        What the lab does in its turn is part of it: whoever does it again has that as well.
+        What the lab does in its turn is part of it: whoever does it again has that as well. What
+        a node breaks off is written down too, for half of it may have happened.
         """
-        at = self.now
-        with whole_thing():
-            yield
-        self._history.add(Action(at, do, a, options=as_it_is(options)))
+        action = Action(self.now, do, a, options=as_it_is(options))
+        try:
+            with whole_thing():
+                yield
+        except redis.RedisError as failure:
+            self._history.add(_refused(action, failure))
+            raise
+        self._history.add(action)
 
     @contextmanager
     def doing(self, do: Do, a: str, **more: Any) -> Iterator[None]:
@@ -383,8 +391,7 @@ class RecordedLab(NetworkLab):
         try:
             yield
         except redis.RedisError as failure:
-            answer = str(failure).partition("\n")[0] or "no answer"
-            self._history.correct(action, replace(action, refused=answer))
+            self._history.correct(action, _refused(action, failure))
             raise
         except Exception:
             self._history.correct(action)
@@ -427,3 +434,9 @@ class RecordedLab(NetworkLab):
             if other is not None:
                 other.close()
         super().close()
+        if self.world != "sim":  # whose sockets have ended with it
+            self._voice.close()
+
+
+def _refused(action: Action, failure: redis.RedisError) -> Action:
+    return replace(action, refused=str(failure).partition("\n")[0] or "no answer")

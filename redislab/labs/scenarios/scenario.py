@@ -14,7 +14,8 @@ comes of them is up to the machine.
 
 "lab" is one of the kinds in `kinds.py`. A "look" is the lab asking its nodes for what a view shows,
 and so is an "ask". They are done again because their messages are part of the run; whoever writes a
-scenario by hand leaves them out. What a cell does with a client of its own is not in it.
+scenario by hand leaves them out. Servers that are named after their ports are `redis-6379`,
+`redis-6380` and so on in every world, in the order of their start.
 
 What `Lab.after` has done is done again at its time; where the lab was waiting just then, for a look
 or for another action, right after that.
@@ -174,7 +175,9 @@ class Scenario:
             if action.at > ends:
                 break
             run_until(action.at)
-            one = replace(action, times=1, every=0.0)
+            called = lab.kind.names_by_place(self.setup, len(lab.nodes))
+            names = dict(zip(called, lab.nodes, strict=False))
+            one = replace(action, times=1, every=0.0).renamed(names)
             for place in range(action.times):
                 if place:
                     if lab.now + action.every > ends:
@@ -202,8 +205,19 @@ class Scenario:
         if len(call) > 72:
             inside = "".join(f"    {word},\n" for word in [*words, f"seed={self.seed}"])
             call = f"{made_by}(\n{inside})"
-        lines += ["", f"lab = {call}", *clocked(self.actions, self.seconds)]
+        lines += ["", f"lab = {call}", *clocked(self._actions_in_code(), self.seconds)]
         return "\n".join(lines) + "\n"
+
+    def _actions_in_code(self) -> Iterable[Action]:
+        """The actions, with an expression for each server whose name only the run will tell."""
+        if self.setup.get("world", "sim") == "sim" and "port" not in self.setup.get("config", {}):
+            return self.actions
+        kind = KINDS[self.lab]
+        many = len(kind.nodes(kind.usual() | dict(self.setup)))
+        many += sum(each.do == "add_replica" for each in self.actions)
+        called = enumerate(kind.names_by_place(self.setup, many))
+        names = {name: _Expression(f"list(lab.nodes)[{place}]") for place, name in called}
+        return [each.renamed(names) for each in self.actions]
 
     def to_json(self) -> str:
         """As JSON, one action a line."""
@@ -246,6 +260,15 @@ class Scenario:
         last = actions[-1].at if actions else 0.0
         seconds = number(told.get("seconds", last), "seconds")
         return cls(seed, max(seconds, last), setup, tuple(actions), lab)
+
+
+class _Expression(str):
+    """Python that stands in a program without quotes."""
+
+    __slots__ = ()
+
+    def __repr__(self) -> str:
+        return str(self)
 
 
 def plain_actions(actions: Iterable[Action]) -> tuple[Action, ...]:

@@ -99,6 +99,11 @@ class Voice:
         elif line in self._lines:
             self._lines[line].sendall(said)
 
+    def close(self) -> None:
+        """End the connections that are still open."""
+        while self._lines:
+            self._lines.popitem()[1].close()
+
 
 def plain_words(line: int, said: bytes | None) -> dict[str, Any]:
     """What was said, as JSON has it."""
