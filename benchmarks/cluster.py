@@ -10,8 +10,10 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
+from functools import partial
 from itertools import count, cycle
 from pathlib import Path
+from statistics import median
 from tempfile import TemporaryDirectory
 
 import redis
@@ -24,6 +26,9 @@ MASTERS = 3
 SLOTS = 1000
 KEYS_A_SLOT = 100
 WAIT_S = 60.0
+# With --cluster, redis-benchmark notices its end only at the next quarter of a second. A round of
+# the usual length takes about one second, and would be off by up to a quarter.
+LONGER = 5
 
 
 def cluster_rows(plan: Plan) -> Iterator[Row]:
@@ -74,17 +79,25 @@ def load_rows(plan: Plan) -> Iterator[Row]:
         )
         our_one, _ = stack.enter_context(servers.ours())
         real_one, _ = stack.enter_context(servers.real())
+        requests = plan.requests * LONGER
         for test in ("set", "get"):
 
-            def rate(port: int, *options: str, test: str = test) -> Callable[[], float]:
-                return lambda: redis_benchmark(port, test, plan.requests, options=options)
+            def share(mine: int, theirs: int, *options: str, test: str = test) -> float:
+                rate = partial(redis_benchmark, test=test, requests=requests, options=options)
+                return rate(mine) / rate(theirs)
 
-            shared = in_turn(plan, rate(ours, "--cluster"), rate(real, "--cluster"))
-            alone = in_turn(plan, rate(our_one), rate(real_one))
-            of_cluster, of_one = (mine / theirs for mine, theirs in (shared, alone))
-            detail = f"{of_cluster:.2f} of a real cluster, {of_one:.2f} of a real server"
+            rounds = [
+                (share(ours, real, "--cluster"), share(our_one, real_one))
+                for _ in range(plan.rounds)
+            ]
+            ratios = [shared / alone for shared, alone in rounds]
+            of_cluster, of_one = map(median, zip(*rounds, strict=True))
+            detail = (
+                f"{min(ratios):.2f} to {max(ratios):.2f};"
+                f" {of_cluster:.2f} of a real cluster, {of_one:.2f} of a real server"
+            )
             what = f"{test} over three masters, against one"
-            yield Row(what, of_cluster / of_one, 0.9, "at least", detail=detail)
+            yield Row(what, median(ratios), 0.9, "at least", detail=detail)
 
 
 def reshard_row(plan: Plan) -> Row:
