@@ -119,13 +119,14 @@ def test_an_interrupt_of_a_simulation_ends_no_event_half_way():
             events["ended"] += 1
 
         async def forever():
+            signal.setitimer(signal.ITIMER_REAL, 0.01)  # from its first event on, however late
             while True:
                 await busy()
                 await asyncio.sleep(0.001)
 
         for _ in range(10):
             events = {"begun": 0, "ended": 0}
-            with ctrl_c_after(0.01), pytest.raises(KeyboardInterrupt):
+            with ctrl_c_after(60), pytest.raises(KeyboardInterrupt):
                 lab.run(forever())
             assert events["begun"] == events["ended"] > 0
             ended = events["ended"]
