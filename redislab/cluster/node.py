@@ -308,6 +308,9 @@ class ClusterNode(Node):
             database.changed(key, b"del")
             if self.engine.on_expired is not None:
                 self.engine.on_expired(database, key)
+        # No command ends here. Left waiting, the DELs could be written after a full sync has
+        # brought these keys back, and a restart from the append-only file would lose them.
+        self.propagation.flush(together=False)
 
     def leave_channels(self, some: int) -> None:
         """End the subscriptions to the shard channels of these slots."""

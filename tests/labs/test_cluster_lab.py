@@ -249,3 +249,12 @@ def test_timers_that_have_gone_off_do_not_wait_for_the_collector():
             assert timers() - before < 30
         finally:
             gc.enable()
+
+
+def test_the_keys_of_a_lost_slot_are_deleted_in_the_stream_at_once():
+    with ClusterLab() as lab:
+        lab.client("redis-1").set("b", 1)
+        slot, node = lab.tell("redis-1", "KEYSLOT", "b"), lab.place.running("redis-1")
+        before = node.stream_offset()
+        node.delete_keys(slot)
+        assert node.stream_offset() - before == len(b"*2\r\n$3\r\nDEL\r\n$1\r\nb\r\n")
