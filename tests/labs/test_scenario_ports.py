@@ -43,3 +43,8 @@ def test_each_fault_hits_the_server_in_the_same_place(way):
         assert again.client(second).info("replication")["role"] == "master"
         assert again.place.state(third) != "running"
         assert set(again.cuts) == {(first, second), (second, first)}
+
+
+def test_a_scenario_whose_config_is_null_has_a_program():
+    scenario = SingleLab.read_scenario('{"version": 2, "lab": "single", "setup": {"config": null}}')
+    assert "SingleLab(config=None, seed=0)" in scenario.code()

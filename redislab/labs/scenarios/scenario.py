@@ -210,7 +210,8 @@ class Scenario:
 
     def _actions_in_code(self) -> Iterable[Action]:
         """The actions, with an expression for each server whose name only the run will tell."""
-        if self.setup.get("world", "sim") == "sim" and "port" not in self.setup.get("config", {}):
+        config = self.setup.get("config") or {}
+        if self.setup.get("world", "sim") == "sim" and "port" not in config:
             return self.actions
         kind = KINDS[self.lab]
         many = len(kind.nodes(kind.usual() | dict(self.setup)))
