@@ -124,7 +124,7 @@ class ClusterRun(Run):
                     action.apply(self.lab)
         except (redis.RedisError, LookupError, ValueError):
             self.refused += 1  # by a node that is down, cut off or no replica
-        self._look()
+        self._check()
 
     @contextmanager
     def _looking_on(self) -> Iterator[None]:
@@ -133,7 +133,7 @@ class ClusterRun(Run):
 
         def look(loop: Any) -> None:
             if waits:
-                self._look()
+                self._check()
                 loop.schedule(loop.now + self._step, look, loop)
 
         look(getattr(self.lab.place, "loop", None))
@@ -204,6 +204,8 @@ class ClusterRun(Run):
         for gain in owners[len(before) :]:
             if write.key in gain.keys:
                 holder, since = gain.name, gain.time
+            elif self._custody.dropped(holder, write.key, before=gain.time):
+                break
             elif gain.is_elected and gain.name != holder:
                 reason: Reason = "asynchronous replication"
                 return replace(lost, reason=reason, successor=gain.name, since=gain.time)

@@ -17,6 +17,7 @@ from typing import Any
 
 from redislab.chaos.checks import Failure
 from redislab.chaos.clients import Reader
+from redislab.chaos.custody import Custody, holdings
 from redislab.chaos.schedule import REPL_TIMEOUT_S, Action, Schedule
 from redislab.labs.writer import Lost, Reign
 from redislab.worlds.base import WorldError
@@ -134,6 +135,7 @@ class Run(ABC):
             options.setdefault("messages_max", None if keep_journal else _MESSAGES_KEPT)
             options.setdefault("bytes_max", None)
         self._make(options)
+        self._custody = Custody(self.failures)
         self._drifted: dict[str, None] = {}
         self._powerless: list[tuple[float, str]] = []
         # (node, since, until): its clock was set back, and shows times again that were before.
@@ -235,20 +237,26 @@ class Run(ABC):
         lab = self.lab
         while lab.now < moment:
             lab.run_for(min(self._step, moment - lab.now))
-            self._look()
+            self._check()
+
+    def _check(self) -> None:
+        self._look()
+        if self._world == "sim":
+            self._custody.look(self.lab.now, holdings(self.lab))
 
     def _act(self, action: Action) -> None:
         if action.do == "drift":
             self._drifted[action.a] = None
         elif action.do == "power_off":
             self._powerless.append((self.lab.now, action.a))
+            self._custody.power_off(action.a)
         elif action.do == "jump" and action.seconds < 0:
             self._set_back.append((action.a, self.lab.now, self.lab.now - action.seconds))
         try:
             action.apply(self.lab)
         except WorldError as failure:
             self._fail(f"{action.code()}: {failure}")
-        self._look()
+        self._check()
 
     def _settle(self) -> float | None:
         """Undo all faults and wait until all is well; how long that took, None for never."""

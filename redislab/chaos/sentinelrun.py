@@ -148,7 +148,8 @@ class SentinelRun(Run):
             if reign.since <= since:
                 continue
             if write.key not in self._had[reign.since, reign.node]:
-                if reign.node == holder:
+                was_gone = self._custody.dropped(holder, write.key, before=reign.since)
+                if was_gone or reign.node == holder:
                     break
                 return replace(
                     lost,

@@ -18,6 +18,7 @@ from typing import Any, cast
 import redis
 
 from redislab.chaos.checks import Failure
+from redislab.chaos.custody import Custody, holdings
 from redislab.chaos.run import CONFIG, Report
 from redislab.chaos.schedule import Schedule, Setup
 from redislab.labs.arguments import WorldName
@@ -60,6 +61,7 @@ class StackRun:
     ) -> None:
         self.schedule = schedule.for_world(world)
         self.failures: list[Failure] = []
+        self._custody = Custody(self.failures)
         self._world = world
         self._began = time.perf_counter()
         self._powerless: list[tuple[float, str]] = []
@@ -96,10 +98,12 @@ class StackRun:
             self._pass_until(begun + action.at)
             if action.do == "power_off":
                 self._powerless.append((lab.now, action.a))
+                self._custody.power_off(action.a)
             try:
                 action.apply(lab)
             except WorldError as failure:
                 self._fail(f"{action.code()}: {failure}")
+            self._check_keys()
         self._pass_until(begun + self.schedule.seconds)
         settled = self._settle()
         for load in self.loads:
@@ -130,6 +134,11 @@ class StackRun:
         while self.lab.now < moment:
             self.lab.run_for(min(_STEP_SECONDS, moment - self.lab.now))
             self._check_address()
+            self._check_keys()
+
+    def _check_keys(self) -> None:
+        if self._world == "sim":
+            self._custody.look(self.lab.now, holdings(self.lab))
 
     def _check_address(self) -> None:
         """Two that hear each other must not both have the address for long."""
@@ -156,6 +165,7 @@ class StackRun:
                 lab.resume(name)
             elif state != "running":
                 lab.restart(name)
+                self._check_keys()
         began, longest = lab.now, self._settle_seconds
         while lab.now - began <= longest:
             self._pass_until(lab.now + _SETTLE_STEP_SECONDS)
