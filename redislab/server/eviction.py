@@ -57,9 +57,9 @@ class Eviction:
         while stats.used_memory() > limit:
             if not self._evict_one(policy):
                 stats.forget_dataset()
-                return stats.used_memory() <= limit
+                break
         node.propagation.flush(together=False)
-        return True
+        return stats.used_memory() <= limit
 
     def _evict_one(self, policy: str) -> bool:
         volatile = policy.startswith("volatile")

@@ -193,6 +193,20 @@ def test_a_replica_whose_disk_takes_nothing() -> None:
     compare_both(scene)
 
 
+def test_evictions_are_sent_on_one_by_one_though_they_do_not_make_enough_room() -> None:
+    def scene(on: Stage) -> None:
+        on.start("a", "--maxmemory-policy", "allkeys-random", "--repl-ping-replica-period", "3600")
+        on.start_replica("b", "a")
+        on.ask("a", "MSET x 1 y 2 z 3")
+        before = int(on.field("a", "master_repl_offset"))
+        on.ask("a", "CONFIG SET maxmemory 1")
+        on.call("a", "DBSIZE")
+        sent = int(on.field("a", "master_repl_offset")) - before
+        assert sent == 3 * len(b"*2\r\n$3\r\nDEL\r\n$1\r\nx\r\n")  # and no MULTI
+
+    compare_both(scene)
+
+
 def test_a_replica_without_memory() -> None:
     def scene(on: Stage) -> None:
         on.start("a")

@@ -140,6 +140,8 @@ class Replication:
     def become_replica(self, host: str, port: int) -> None:
         """REPLICAOF host port."""
         was_master = not self.is_replica
+        # Deletions that still wait belong to these data, not to those that a full sync brings.
+        self.node.propagation.flush(together=False)
         self.masterside.flush()
         self.replicaside.leave()
         self.waits.forget_all()
