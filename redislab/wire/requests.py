@@ -8,7 +8,8 @@ refuses with the words Redis uses (`processMultibulkBuffer` and `processInlineBu
 Where hiredis is installed a chunk of whole, well-formed commands goes through its C parser. That
 parser reads any RESP value, so its result is taken only when a count of the signs shows that there
 was nothing but bulk strings in the chunk; everything else goes to the parser written here, which is
-the authority.
+the authority. One short command, which is what a client without a pipeline sends, needs neither:
+it is split at its line ends, in a third of the time.
 """
 
 from __future__ import annotations
@@ -54,6 +55,23 @@ _ESCAPES = {b"n": b"\n", b"r": b"\r", b"t": b"\t", b"b": b"\b", b"a": b"\a"}
 
 # The system hands over no more than so much at a time, or somewhat more.
 _LARGE_CHUNK = 16 * 1024
+_SHORT_CHUNK = 256
+# The line that announces a bulk string, by its length; the pieces of a request, by its first line.
+_BULK_LINES = [b"$%d" % length for length in range(_SHORT_CHUNK)]
+_PIECES = {b"*%d" % count: 2 * count + 2 for count in range(1, 10)}
+
+
+def _short_command(data: bytes) -> list[bytes] | None:
+    """The command that a short chunk is, if it is one, canonical, with no line end in a word."""
+    pieces = data.split(b"\r\n")
+    if _PIECES.get(pieces[0]) != len(pieces) or pieces[-1]:
+        return None
+    words, at = pieces[2::2], 1
+    for word in words:
+        if pieces[at] != _BULK_LINES[len(word)]:
+            return None
+        at += 2
+    return words
 
 
 def has_other_types(data: bytes) -> bool:
@@ -133,6 +151,9 @@ class RequestParser:
         if self.restricted:
             return self._feed_slowly(data)
         if not (self._buffer or self._missing):
+            if len(data) <= _SHORT_CHUNK and (command := _short_command(data)):
+                self.canonical = True
+                return [command]
             return self._feed_fresh(data) if data else []
         begun, data = self._finish_command(data)
         commands = _more(begun, self._feed_fresh, data) if data else begun

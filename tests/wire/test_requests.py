@@ -28,11 +28,13 @@ def outcome(parser: RequestParser, pieces: list[bytes]) -> tuple[list[list[bytes
     return commands, ""
 
 
+class WithoutShortcuts(RequestParser):
+    feed = RequestParser._feed_slowly
+
+
 def by_hand(data: bytes) -> tuple[list[list[bytes]], str]:
     """What the parser written in Python alone makes of it."""
-    parser = RequestParser()
-    parser._reader = None
-    return outcome(parser, [data])
+    return outcome(WithoutShortcuts(), [data])
 
 
 def random_word(random: Random) -> bytes:
@@ -255,3 +257,20 @@ def test_the_reader_goes_on_after_a_chunk_it_could_not_read():
     assert parser.feed(first[:10]) == []
     assert parser.feed(first[10:]) == [[b"SET", b"a", b"\r\n"]]
     assert parser.feed(encoded(b"PING")) == [[b"PING"]]
+
+
+@pytest.mark.parametrize("value", [b"", b"v", b"\r", b"\n", b"\r\n", b"a\r\n$1\r\nb"])
+def test_a_short_command_is_read_alike_with_any_byte_changed_added_or_missing(value):
+    whole = encoded(b"SET", b"k", value)
+    for at in range(len(whole) + 1):
+        for new in (b"", b"\r", b"\n", b"\r\n", b"$", b"*", b"0", b"1", b"4", b"-"):
+            for rest in (whole[at:], whole[at + 1 :], b""):
+                data, parser = whole[:at] + new + rest, RequestParser()
+                found = outcome(parser, [data])
+                assert found == by_hand(data), data
+                assert not parser.canonical or b"".join(map(request, found[0])) == data
+
+
+def test_commands_on_both_sides_of_what_counts_as_short():
+    for words in [[b"x" * size] for size in range(300)] + [[b""] * n for n in range(1, 50)]:
+        assert RequestParser().feed(encoded(*words)) == [words]
