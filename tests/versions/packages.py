@@ -72,8 +72,8 @@ def install(name: str) -> str:
     if package is None:
         return "not on the PATH"
     shutil.rmtree(folder, ignore_errors=True)
-    if package.conda and _install_from_conda(folder, package.conda):
-        return ""
+    if package.conda and shutil.which("micromamba"):
+        return _install_from_conda(folder, package.conda)
     pip = [sys.executable, "-m", "pip", "--disable-pip-version-check", "--quiet", "install"]
     # Their programs do not mind which Python there is, and not every one of them has a wheel.
     wheels = ["--no-deps", "--only-binary", ":all:", "--python-version", "3.11"]
@@ -90,16 +90,15 @@ def install(name: str) -> str:
     return ""
 
 
-def _install_from_conda(folder: Path, wanted: str) -> bool:
-    """Put a build of conda-forge into a folder; returns whether that could be done."""
-    if shutil.which("micromamba") is None:
-        return False
+def _install_from_conda(folder: Path, wanted: str) -> str:
+    """Put a build of conda-forge into a folder; returns why that failed, or nothing."""
     create = ["micromamba", "create", "--yes", "--override-channels", "--channel", "conda-forge"]
     words = [*create, "--prefix", str(folder / "conda"), wanted]
-    if subprocess.run(words, capture_output=True, check=False).returncode:
-        return False
+    done = subprocess.run(words, capture_output=True, text=True, check=False)
+    if done.returncode:
+        return f"micromamba failed: {done.stderr.strip()}"
     _make_launcher(folder, Package((), f"conda/bin/{wanted.partition('=')[0]}"))
-    return True
+    return ""
 
 
 def _make_launcher(folder: Path, package: Package) -> None:
