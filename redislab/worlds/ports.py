@@ -24,7 +24,7 @@ LOCALHOST = "127.0.0.1"
 # A node's port in Cluster's bus is this much above its port for clients.
 BUS_PORT_OFFSET = 10_000
 # 99 blocks, from 10100 to 19999, and their buses up to 29999. What is left out at the beginning
-# leaves 20000 and 30000 to Redis's own tests of Sentinel.
+# leaves 20000 and 30000 to a `runtest-sentinel` that somebody runs by hand.
 FIRST_PORT = 10_100
 BLOCK_PORTS = 100
 BLOCKS = 99
