@@ -72,6 +72,9 @@ def load_rows(plan: Plan) -> Iterator[Row]:
 
     The client has to find the right node for each key, and three servers share the processors with
     it. What a cluster of ours may cost is what one server of ours costs, compared with real ones.
+
+    With --cluster the client has a thread for each master. A single thread may be too slow to keep
+    a real server busy, so the detail also shows one server under as many threads.
     """
     with ExitStack() as stack:
         ours, real = (
@@ -87,14 +90,19 @@ def load_rows(plan: Plan) -> Iterator[Row]:
                 return rate(mine) / rate(theirs)
 
             rounds = [
-                (share(ours, real, "--cluster"), share(our_one, real_one))
+                (
+                    share(ours, real, "--cluster"),
+                    share(our_one, real_one),
+                    share(our_one, real_one, "--threads", str(MASTERS)),
+                )
                 for _ in range(plan.rounds)
             ]
-            ratios = [shared / alone for shared, alone in rounds]
-            of_cluster, of_one = map(median, zip(*rounds, strict=True))
+            ratios = [shared / alone for shared, alone, _ in rounds]
+            of_cluster, of_one, threaded = map(median, zip(*rounds, strict=True))
             detail = (
                 f"{min(ratios):.2f} to {max(ratios):.2f};"
                 f" {of_cluster:.2f} of a real cluster, {of_one:.2f} of a real server"
+                f" ({threaded:.2f} with {MASTERS} threads)"
             )
             what = f"{test} over three masters, against one"
             yield Row(what, median(ratios), 0.9, "at least", detail=detail)
