@@ -6,6 +6,8 @@ failover, just like one that was not replicated in time. So each key is followed
 - A master keeps its keys, except for those of a slot that it gives away or has lost.
 - A server that starts again has the keys that it had. After a power failure, the newest may be
   missing. If it ended between a full sync and its new append-only file, it is back at the old one.
+  What still waited in the file's buffer is gone as well: a write is put off while an fsync runs
+  (`flushAppendOnlyFile` in `src/aof.c` of Redis 7.0).
 - Two servers at the same offset of the same replication history have the same keys.
 
 The clients of a schedule delete nothing, and their keys do not expire.
@@ -38,6 +40,7 @@ class Holding(NamedTuple):
         is_replica: whether it takes its data from a master.
         is_durable: whether its append-only file stands for these data.
         answers_for: whether a key is one that it must keep as a master.
+        buffered: bytes that it has yet to write to its append-only file.
     """
 
     name: str
@@ -48,6 +51,7 @@ class Holding(NamedTuple):
     is_replica: bool
     is_durable: bool
     answers_for: Callable[[bytes], bool]
+    buffered: int = 0
 
 
 def holdings(lab: Any) -> Iterator[Holding]:
@@ -68,6 +72,7 @@ def holdings(lab: Any) -> Iterator[Holding]:
             node.replication.is_replica,
             node.persistence.aof.state is State.ON,
             partial(_answers_for, node),
+            node.persistence.aof.buffered,
         )
 
 
@@ -86,6 +91,7 @@ class _Account:
     keys: set[bytes] = field(default_factory=set)
     came: dict[bytes, float] = field(default_factory=dict)
     went: dict[bytes, list[tuple[float, float]]] = field(default_factory=dict)  # from, until
+    written_at: float = 0.0  # when its buffer was last seen empty
     has_lost_power: bool = False
 
 
@@ -111,6 +117,8 @@ class Custody:
         first: dict[tuple[str, int], tuple[str, bool]] = {}
         for now in seen:
             has_changed = self._follow(time, now)
+            if not now.buffered:
+                self._accounts[now.name].written_at = time
             other, other_has_changed = first.setdefault(now.place, (now.name, has_changed))
             if other != now.name:
                 self._compare(time, other, now, whole=has_changed or other_has_changed)
@@ -165,7 +173,7 @@ def _without_cause(gone: set[bytes], last: Holding, account: _Account) -> set[by
     if not last.is_durable:
         return set()
     if not account.has_lost_power:
-        return gone
+        return {key for key in gone if account.came[key] <= account.written_at}
     newest_kept = max((account.came[key] for key in account.keys - gone), default=0.0)
     return {key for key in gone if account.came[key] < newest_kept}
 

@@ -59,6 +59,13 @@ def test_a_power_failure_takes_only_the_newest_keys_and_only_once(kept, expected
     assert told(custody) == f"one starts again without {kept[1]}"
 
 
+def test_a_kill_takes_only_what_has_come_since_the_buffer_was_empty():
+    custody = filled()
+    custody.look(4, [holding("abcd", buffered=27)])
+    custody.look(5, [holding("ab", process=2)])
+    assert told(custody) == "one starts again without c"
+
+
 def test_a_replica_may_lag_but_not_differ():
     custody, master = Custody([]), holding("ab", place=("id", 9))
     custody.look(1, [master, holding("a", name="two", place=("id", 5))])
