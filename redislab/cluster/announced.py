@@ -17,6 +17,9 @@ if TYPE_CHECKING:
     from redislab.server.configuration.config import Config
 
 
+_HOST_BYTES = 45  # that a message has room for
+
+
 def client_port(config: Config) -> int:
     """The port for clients that the one for nodes is derived from."""
     return config.tls_port if config.tls_cluster else config.port
@@ -40,20 +43,29 @@ def follow(membership: Membership) -> None:
             config.on_change(name, lambda call=call: call(membership))  # type: ignore[misc]
 
 
-def _ports(membership: Membership) -> None:
-    config, myself = membership.host.config, membership.cluster.myself
-    myself.port, myself.plain_port = client_port(config), config.port if config.tls_cluster else 0
+def _address(membership: Membership) -> None:
+    """What others are told. They hear of a new `port`; the node's own line keeps the old one."""
+    config = membership.host.config
+    port, plain_port = client_port(config), config.port if config.tls_cluster else 0
     if config.tls_cluster and config.cluster_announce_tls_port:
-        myself.port = config.cluster_announce_tls_port
-        myself.plain_port = config.cluster_announce_port
+        port, plain_port = config.cluster_announce_tls_port, config.cluster_announce_port
     elif config.cluster_announce_port:
-        myself.port = config.cluster_announce_port
-    myself.bus_port = config.cluster_announce_bus_port or bus_port(config)
+        port = config.cluster_announce_port
+    for_nodes = config.cluster_announce_bus_port or bus_port(config) & 0xFFFF
+    host = (config.cluster_announce_ip or "")[:_HOST_BYTES]
+    membership.address = host, port, for_nodes, plain_port
+
+
+def _ports(membership: Membership) -> None:
+    _address(membership)
+    myself = membership.cluster.myself
+    _, myself.port, myself.bus_port, myself.plain_port = membership.address
 
 
 def _ip(membership: Membership) -> None:
     """Without `cluster-announce-ip` the next message from another node tells its address."""
-    membership.cluster.myself.host = membership.host.config.cluster_announce_ip or ""
+    _address(membership)
+    membership.cluster.myself.host = membership.address[0]
 
 
 def _hostname(membership: Membership) -> None:
@@ -71,6 +83,7 @@ def _flags(membership: Membership) -> None:
 
 
 _WIRING = {
+    _address: ("port", "tls-port", "tls-cluster"),
     _ports: (
         "cluster-announce-port",
         "cluster-announce-tls-port",

@@ -142,11 +142,12 @@ def links(c: Client, args: list[bytes]) -> Reply:
 def _describe_link(link: Link, resp: int) -> bytes:
     unsent = link.unsent_bytes
     name = link.member.name if link.member is not None else ""
+    events = b"r" * (link.transport is not None) + b"w" * bool(unsent)
     facts = (
         (b"direction", bulk(b"from" if link.is_inbound else b"to")),
         (b"node", bulk(name.encode())),
         (b"create-time", integer(link.created)),
-        (b"events", bulk(b"rw" if unsent else b"r")),
+        (b"events", bulk(events)),
         (b"send-buffer-allocated", integer(unsent)),
         (b"send-buffer-used", integer(unsent)),
     )

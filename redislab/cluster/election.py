@@ -115,6 +115,12 @@ def go_on(membership: Membership) -> None:
             _move(cluster, Outcome.ELECTED)
             _win(membership)
             return
+    elif election.stage is Stage.NONE:
+        # It has won not long ago, and is a replica again. Redis counts the old votes once more
+        # while they are in time, and takes the slots without a new epoch; ours waits.
+        if waited > limit:
+            _tell_hindrance(membership, TABLE[Stage.EXPIRED].hindrance)
+        return
     _tell_hindrance(membership, TABLE[election.stage].hindrance)
 
 

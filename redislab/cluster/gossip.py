@@ -33,10 +33,9 @@ def send_ping(membership: Membership, link: Link | None, kind: Kind) -> None:
     # A ping counts as sent even while the connection is being made: so a dead node is found out.
     if not link.is_inbound and kind is Kind.PING and link.member is not None:
         link.member.ping_sent = host.now_ms()
-    if link.transport is not None:
-        gossip = tuple(map(_entry, _chosen(membership)))
-        message = Message(kind, membership.header(), gossip, cluster.myself.hostname)
-        membership.links.send(link, message)
+    gossip = tuple(map(_entry, _chosen(membership)))
+    message = Message(kind, membership.header(), gossip, cluster.myself.hostname)
+    membership.links.send(link, message)
 
 
 def broadcast_pong(membership: Membership, *, siblings_only: bool = False) -> None:

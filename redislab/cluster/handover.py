@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from redislab.cluster.model import Member
 
 TIMEOUT_MS = 5000
+_LOOK_AGAIN_S = 0.001  # Redis looks after everything that it has read
 _HOLD_TIMES = 2  # so many of them a master holds its clients back at most
 
 
@@ -75,6 +76,15 @@ def go_on(membership: Membership) -> None:
             "All master replication stream processed, manual failover can start."
         )
         membership.want(Todo.FAILOVER)
+    elif not handover.is_looking:
+        # The master's clients wait meanwhile, so this cannot be left to the next tenth of a second.
+        def look() -> None:
+            handover.is_looking = False
+            if not membership.host.asleep:
+                membership.want(Todo.HANDOVER)
+
+        handover.is_looking = True
+        membership.host.call_later(_LOOK_AGAIN_S, look)
 
 
 def check_timeout(membership: Membership) -> None:

@@ -2,9 +2,10 @@
 
 Each node makes one connection to each other one, on which it sends its pings and hears their pongs.
 So between two nodes there are two, and each answers for one direction. What is said in a turn
-leaves at its end, in one piece. A connection on which something comes that is none of the bus is
-closed; one that is lost is made anew at the next look, a tenth of a second later. Follows the part
-"CLUSTER communication link" of `src/cluster.c` of Redis 7.0.
+leaves at its end, in one piece; on a connection that is still being made it waits. A connection on
+which something comes that is none of the bus is closed; one that is lost is made anew at the next
+look, a tenth of a second later. Follows the part "CLUSTER communication link" of `src/cluster.c` of
+Redis 7.0.
 """
 
 from __future__ import annotations
@@ -91,8 +92,8 @@ class Links:
         link.dialing = host.loop.create_task(dial())
 
     def send(self, link: Link | None, message: Message) -> None:
-        """Say something on a connection, if there is one."""
-        if link is not None and link.transport is not None:
+        """Say something on a connection, if there is one or one is being made."""
+        if link is not None:
             link.outgoing.append(encode(message))
             self._unsent[link] = None
             sent = self.membership.cluster.sent
@@ -100,7 +101,7 @@ class Links:
             self.membership.end_turn_soon()
 
     def flush(self) -> None:
-        """Send what was said."""
+        """Send what was said; what waits for a connection leaves with the greeting on it."""
         unsent, self._unsent = self._unsent, {}
         for link in unsent:
             if link.transport is not None and link.outgoing:
@@ -150,7 +151,7 @@ class Link(asyncio.Protocol):
         member: who is at the other end; None until an inbound one has said so.
         is_inbound: whether the other end has made it.
         created: when, in milliseconds since the epoch.
-        outgoing: what was said in this turn.
+        outgoing: what was said in this turn, or since it began to be made.
     """
 
     def __init__(self, links: Links, member: Member | None) -> None:

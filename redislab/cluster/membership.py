@@ -30,6 +30,7 @@ class Membership:
         host: the node.
         cluster: what it knows.
         links: its connections to other nodes.
+        address: what its messages say of it: host, port, bus port, plain port (`announced.py`).
         deaf_to: the kind of messages that it passes over (DEBUG DROP-CLUSTER-PACKET-FILTER), or -1.
     """
 
@@ -37,6 +38,7 @@ class Membership:
         self.host = host
         self.cluster = cluster
         self.links = Links(self)
+        self.address = ("", 0, 0, 0)
         self.deaf_to = -1
         self._turn_ends = False
 
@@ -164,7 +166,7 @@ class Membership:
 
     def header(self, marks: int = 0) -> Header:
         """What this node tells of itself in each message."""
-        cluster, config = self.cluster, self.host.config
+        cluster = self.cluster
         myself, master = cluster.myself, cluster.my_master
         if cluster.handover.ends and myself.is_master:
             marks |= Mark.PAUSED
@@ -176,10 +178,7 @@ class Membership:
             cluster.current_epoch,
             master.config_epoch,
             self.host.stream_offset(),
-            config.cluster_announce_ip or "",
-            myself.port,
-            myself.bus_port,
-            myself.plain_port,
+            *self.address,
             cluster.is_ok,
             marks,
         )

@@ -152,12 +152,14 @@ class Handover:
         can_start: the replica has all that the master has, or does not have to.
         replica: who takes over, for the master.
         offset: of the master since it holds its clients back, for the replica; -1 if unknown.
+        is_looking: the replica will soon compare that with its own offset again.
     """
 
     ends: int = 0
     can_start: bool = False
     replica: Member | None = None
     offset: int = -1
+    is_looking: bool = False
 
 
 @dataclass(eq=False, slots=True)

@@ -68,6 +68,36 @@ def test_a_master_hands_over_without_losing_a_write():
         town.until(lambda: town.node("cache-1").role == "replica")
 
 
+def test_a_replica_that_lags_takes_over_as_soon_as_it_has_caught_up():
+    with Town() as town:
+        for share, (master, replica) in enumerate(zip(town.names, town.names[3:], strict=False)):
+            node = town.node(replica)
+            town.clients[replica].client_pause(5000, all=False)
+            town.clients[master].set(keys_of(share, 1)[0], 1)
+            town.tell(replica, "FAILOVER")
+            town.run_for(0.33)  # at another point between two looks each time
+            assert node.role == "replica"
+            town.clients[replica].client_unpause()
+            town.run_for(0.01)
+            assert node.role == "master"
+
+
+def test_the_votes_of_an_election_count_once():
+    with Town(**{"cluster-node-timeout": 3000}) as town:
+        town.kill("cache-1")
+        town.until(lambda: town.master_of(0) == "cache-4")
+        town.restart("cache-1")
+        town.until(lambda: town.node("cache-1").role == "replica")
+        town.tell("cache-1", "FAILOVER", "TAKEOVER")
+        town.until(lambda: town.node("cache-4").role == "replica")
+        before = town.log("cache-4")
+        town.tell("cache-4", "FAILOVER", "FORCE")
+        town.until(lambda: "Manual failover timed out" in town.log("cache-4"))
+        news = town.log("cache-4")[len(before) :]
+        assert "election won" not in news
+        assert "unable to failover: \n" not in news
+
+
 def test_who_is_cut_off_with_the_minority_serves_nobody():
     with Town(**{"cluster-require-full-coverage": "no"}) as town:
         key = keys_of(0, 1)[0]

@@ -1,0 +1,123 @@
+"""One node, real or ours, among members that a test plays itself.
+
+The node starts with a `nodes.conf` that names two other masters, `b` and `c`. Each is a socket of
+the test, and says only what the test lets it say. Nobody times out, so the cluster stays as it is.
+"""
+
+from __future__ import annotations
+
+import socket
+import time
+from collections.abc import Callable, Iterator
+from contextlib import ExitStack, contextmanager
+from dataclasses import dataclass
+from pathlib import Path
+
+from redislab.wire.bus import BusReader, Flag, Header, Kind, Message, decode, encode
+from redislab.wire.requests import split_words
+from redislab.worlds.ports import free_port
+from tests.differential.harness import show
+from tests.patience import PATIENCE
+from tests.servers import HOST, Address, Wire
+
+WAIT_S = 20.0
+A, B, C = (letter * 40 for letter in "abc")
+SHARES = {A: (0, 5460), B: (5461, 10922), C: (10923, 16383)}
+EPOCHS = {A: 1, B: 2, C: 3}
+
+
+def share(name: str) -> int:
+    """The slots of a member at the start."""
+    first, last = SHARES[name]
+    return (1 << last + 1) - (1 << first)
+
+
+def until(condition: Callable[[], object]) -> None:
+    """Wait until something holds."""
+    ends = time.monotonic() + WAIT_S * PATIENCE
+    while not condition():
+        assert time.monotonic() < ends, "it does not come to be so"
+        time.sleep(0.02)
+
+
+def ask(wire: Wire, line: str) -> str:
+    """Send a call as it is typed; the reply on one line."""
+    return show(wire.call(*split_words(line.encode())))
+
+
+def messages(connection: socket.socket) -> Iterator[Message]:
+    """What comes on a connection of the bus."""
+    connection.settimeout(WAIT_S * PATIENCE)
+    reader = BusReader()
+    while data := connection.recv(65536):
+        yield from map(decode, reader.feed(data))
+
+
+class Puppet:
+    """A member that a test plays. Its two ports are one, at which nobody answers by itself."""
+
+    def __init__(self, name: str, stack: ExitStack) -> None:
+        self.name = name
+        self.socket = stack.enter_context(socket.socket())
+        self.socket.bind((HOST, 0))
+        self.socket.settimeout(WAIT_S * PATIENCE)
+        self.port = self.socket.getsockname()[1]
+
+    def header(self, **changes: object) -> Header:
+        """What it says of itself."""
+        ports = {"port": self.port, "bus_port": self.port}
+        facts = {"slots": share(self.name), "config_epoch": EPOCHS[self.name], **ports, **changes}
+        return Header(self.name, Flag.MASTER, current_epoch=3, is_ok=True)._replace(**facts)
+
+
+@dataclass
+class Play:
+    """The node, which is `a`, and the others."""
+
+    address: Address
+    bus_port: int
+    b: Puppet
+    c: Puppet
+
+    def tell(self, line: str) -> str:
+        """One call on a connection of its own."""
+        with Wire(self.address) as wire:
+            return ask(wire, line)
+
+    def ping(self, header: Header, *before: Message) -> Message:
+        """Let a puppet say something and ping; the pong, by which all of it was heard."""
+        with socket.create_connection((HOST, self.bus_port)) as connection:
+            connection.sendall(b"".join(map(encode, (*before, Message(Kind.PING, header)))))
+            return next(each for each in messages(connection) if each.kind == Kind.PONG)
+
+    def until_it_serves(self) -> None:
+        """A master begins two seconds after its start."""
+        until(lambda: "cluster_state:ok" in self.tell("CLUSTER INFO"))
+
+
+@contextmanager
+def play(server, folder: Path, *options: str, others: tuple[Puppet, ...] = ()) -> Iterator[Play]:
+    """Start a node among puppets.
+
+    Args:
+        server: `real_server` or `our_server`.
+        folder: for its files.
+        options: more of them.
+        others: the puppets of another play, so that both nodes name the same ports.
+    """
+    with ExitStack() as stack:
+        b, c = others or (Puppet(B, stack), Puppet(C, stack))
+        lines = [
+            f"{name} {HOST}:{port}@{port} {flags} - 0 0 {EPOCHS[name]} connected "
+            f"{SHARES[name][0]}-{SHARES[name][1]}\n"
+            for name, port, flags in (
+                (A, 0, "myself,master"),
+                (B, b.port, "master"),
+                (C, c.port, "master"),
+            )
+        ]
+        (folder / "nodes.conf").write_text("".join(lines))
+        bus_port = free_port()
+        common = ("--cluster-enabled", "yes", "--cluster-node-timeout", "3600000")
+        own = ("--cluster-port", str(bus_port), "--dir", str(folder))
+        yield Play(stack.enter_context(server(*common, *own, *options)), bus_port, b, c)
