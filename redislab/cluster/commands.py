@@ -61,16 +61,25 @@ def meet(c: Client, args: list[bytes]) -> Reply:
     bus_port = port + BUS_PORT_DISTANCE
     if len(args) == 5:
         bus_port = parse_int(args[4], f"ERR Invalid TCP bus port specified: {shown(args[4])}")
-    try:
-        host = str(ip_address(args[2].decode("latin-1")))
-    except ValueError:
-        host = ""
+    host = _ip_address(args[2])
     if not host or not (0 < port <= _PORT_MAX and 0 < bus_port <= _PORT_MAX):
         raise CommandError(f"ERR Invalid node address specified: {shown(args[2])}:{shown(args[3])}")
     if not gossip.known_to(membership.cluster, host, port, bus_port):
         member = membership.make_member(Flag.HANDSHAKE | Flag.MEET)
         member.host, member.port, member.bus_port = host, port, bus_port
     return OK
+
+
+def _ip_address(word: bytes) -> str:
+    """An IP address as C writes it; empty for what is none, or names an interface as well."""
+    try:
+        address = ip_address(word.decode("latin-1"))
+    except ValueError:
+        return ""
+    if b"%" in word:
+        return ""
+    mapped = getattr(address, "ipv4_mapped", None)
+    return str(address) if mapped is None else f"::ffff:{mapped}"
 
 
 def _wrong_form(args: Sequence[bytes]) -> CommandError:
@@ -198,7 +207,7 @@ def failover(c: Client, args: list[bytes]) -> Reply:
     if len(args) > 3:
         raise _wrong_form(args)
     how = args[2].lower() if len(args) == 3 else b""
-    if how not in {b"", b"force", b"takeover"}:
+    if len(args) == 3 and how not in {b"force", b"takeover"}:
         raise syntax_error()
     membership = node_of(c).membership
     myself, log = membership.cluster.myself, membership.host.log
@@ -297,7 +306,10 @@ def save_config(c: Client, args: list[bytes]) -> Reply:
 
 def asking(c: Client, args: list[bytes]) -> Reply:
     """ASKING: the next command may be about a slot that is on its way here."""
-    node_of(c).asking[c] = None
+    if c.in_exec:
+        node_of(c).guard.is_asked = True  # and it ends with the transaction
+    elif not c.in_script:
+        node_of(c).asking[c] = None
     return OK
 
 

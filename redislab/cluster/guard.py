@@ -8,6 +8,7 @@ and before anything else; scripts are asked for each of their calls, in other wo
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from redislab.cluster import routing
@@ -16,7 +17,7 @@ from redislab.cluster.slotcommands import endpoint
 from redislab.cluster.slots import key_slot
 from redislab.engine.errors import CommandError, RedirectError
 from redislab.server.facts.keys import find_keys, has_keys
-from redislab.server.gates import effective_flags
+from redislab.server.gates import effective_flags, is_postponed
 
 if TYPE_CHECKING:
     from redislab.cluster.node import ClusterNode
@@ -25,7 +26,8 @@ if TYPE_CHECKING:
     from redislab.server.scripting.scripts import Running
 
 _CHANNELS = frozenset({"ssubscribe", "sunsubscribe", "spublish"})
-_RUN_SCRIPTS = frozenset({"eval", "evalsha", "fcall"})
+_RUN_SCRIPTS = frozenset({"eval", "eval_ro", "evalsha", "evalsha_ro", "fcall", "fcall_ro"})
+_MAY_RUN_SCRIPTS = _RUN_SCRIPTS | {"exec"}
 _KEEP_ASKING = frozenset({"asking", "multi"})
 _IN_SCRIPT = {
     routing.DOWN_FOR_WRITES: (
@@ -45,12 +47,24 @@ def _writes(client: Client, entry: Entry, args: list[bytes]) -> bool:
 
 
 class Guard:
-    """The question, for one node."""
+    """The question, for one node.
+
+    Attributes:
+        is_asked: whether ASKING holds for the script or the transaction that runs.
+    """
 
     def __init__(self, node: ClusterNode) -> None:
         self._node = node
         self._keyless = frozenset(each.name for each in node.entries if not has_keys(each.fact))
         self._keyless -= _CHANNELS
+        # Routing does not go by key specs. Without them, a command's own way finds its keys.
+        self._movable = {
+            each.name: replace(each.fact, key_specs=())
+            for each in node.entries
+            if "movablekeys" in each.fact.flags
+        }
+        self.is_asked = False
+        self._slot: int | None = None  # of that script or transaction, once it has named a key
 
     def check(self, client: Client, entry: Entry, args: list[bytes]) -> None:
         """Raise where a client is to go instead.
@@ -61,11 +75,20 @@ class Guard:
         node = self._node
         asking = client in node.asking
         in_transaction = client.multi is not None and entry.name not in {"exec", "discard"}
-        if asking and entry.name not in _KEEP_ASKING and not in_transaction:
+        found = None
+        if not (
+            client.is_master or (client.multi is None and self._is_at_home(entry, args, asking))
+        ):
+            request = self._request(client, entry, args, asking=asking)
+            found = self._route(request)
+            # Beside a script that takes long no other one begins.
+            if entry.name in _MAY_RUN_SCRIPTS and node.scripts.slow.client is None:
+                self.is_asked = asking
+                self._slot = key_slot(request.keys[0]) if request.keys else None
+        is_last = asking and entry.name not in _KEEP_ASKING and not in_transaction
+        # A request that a pause holds back comes here again.
+        if is_last and (found is not None or not is_postponed(client, entry, args)):
             del node.asking[client]
-        if client.is_master or (client.multi is None and self._is_at_home(entry, args, asking)):
-            return
-        found = self._route(client, entry, args, asking=asking)
         if found is not None:
             raise RedirectError(self._words(found, client))
 
@@ -88,39 +111,36 @@ class Guard:
             CommandError: the script may not do this here.
         """
         caller = running.caller
-        keys = self._keys(entry, args)
-        if caller.is_master or not keys:
+        if caller.is_master or entry.name in self._keyless:
             return
-        found = self._route(caller, entry, args, asking=caller in self._node.asking)
+        request = self._request(caller, entry, args, asking=self.is_asked)
+        found = self._route(request)
         if found is not None:
             raise CommandError(
                 _IN_SCRIPT.get(found, _NOT_LOCAL) if isinstance(found, str) else _NOT_LOCAL
             )
-        if running.may_cross_slots:
+        if running.may_cross_slots or not request.keys:
             return
-        if running.slot is None and caller.executing is not None:
-            declared = self._keys(caller.executing, running.request)
-            running.slot = key_slot((declared or keys)[0])
-        if running.slot != key_slot(keys[0]):
+        slot = key_slot(request.keys[0])
+        if self._slot not in {None, slot}:
             raise CommandError(_OTHER_SLOT)
+        self._slot = slot
 
-    def _route(
-        self, client: Client, entry: Entry, args: list[bytes], *, asking: bool
-    ) -> Elsewhere | str | None:
+    def _request(self, client: Client, entry: Entry, args: list[bytes], *, asking: bool) -> Request:
         queued = client.multi if entry.name == "exec" and client.multi is not None else None
         calls = [(entry, args)] if queued is None else queued
-        keys = [key for each, words in calls for key in self._keys(each, words)]
-        if not keys:
-            return None
-        node, config = self._node, self._node.config
-        request = Request(
-            keys,
+        return Request(
+            [key for each, words in calls for key in self._keys(each, words)],
             writes=any(_writes(client, each, words) for each, words in calls),
             asking=asking or "asking" in entry.flags,
-            reads_replicas=client in node.readers,
+            reads_replicas=client in self._node.readers,
             for_channels=entry.name in _CHANNELS,
             moves_keys=entry.name == "migrate",
+            is_transaction=queued is not None,
         )
+
+    def _route(self, request: Request) -> Elsewhere | str | None:
+        node, config = self._node, self._node.config
         rules = Rules(
             reads_when_down=config.cluster_allow_reads_when_down,
             channels_when_down=config.cluster_allow_pubsubshard_when_down,
@@ -134,11 +154,14 @@ class Guard:
         return key in database.values and (expires is None or expires >= self._node.now_ms())
 
     def _keys(self, entry: Entry, args: list[bytes]) -> list[bytes]:
-        if entry.name in _CHANNELS:
-            return args[1:2] if entry.name == "spublish" else args[1:]
+        """The keys of a request, or its shard channels."""
         if entry.name in self._keyless:
             return []
-        return [args[at] for at, _ in find_keys(entry.fact, args)]
+        if entry.name in self._movable:
+            return [args[at] for at, _ in find_keys(self._movable[entry.name], args)]
+        fact = entry.fact
+        last = fact.last_key if fact.last_key >= 0 else len(args) + fact.last_key
+        return args[fact.first_key : last + 1 : fact.step]
 
     def _words(self, found: Elsewhere | str, client: Client) -> str:
         if isinstance(found, str):

@@ -5,6 +5,7 @@ There is one database, and what is published is heard at every node.
 
 from __future__ import annotations
 
+from functools import partial
 from typing import TYPE_CHECKING
 
 from redislab.cluster.commands import member_named, node_of
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
 
 _OTHER_DATABASE = "ERR Copying to another database is not allowed in cluster mode"
 
-_SORT_SKIPS = {b"limit": 3, b"store": 2, b"by": 2}
+_SORT_WORDS = {b"asc": 1, b"desc": 1, b"alpha": 1, b"limit": 3, b"store": 2, b"by": 2, b"get": 2}
 
 
 def select(c: Client, args: list[bytes]) -> Reply:
@@ -32,10 +33,27 @@ def select(c: Client, args: list[bytes]) -> Reply:
 
 def copy(c: Client, args: list[bytes]) -> Reply:
     """COPY source destination [DB 0] [REPLACE]."""
-    words = [word.lower() for word in args[3:]]
-    if b"db" in words[:-1] and args[3 + words.index(b"db") + 1] != b"0":
+    database, words = 0, iter(args[3:])
+    for word in words:
+        if word.lower() == b"db" and (number := next(words, None)) is not None:
+            database = long_argument(number, -(2**31), 2**31 - 1)
+            if 0 <= database < len(c.engine.databases):
+                continue
+        elif word.lower() == b"replace":
+            continue
+        database = 0  # a server refuses this word
+        break
+    if database:
         raise CommandError(_OTHER_DATABASE)
     return SERVER[b"copy"](c, args)
+
+
+def reset(c: Client, args: list[bytes]) -> Reply:
+    """RESET: it ends READONLY and ASKING as well."""
+    node = node_of(c)
+    node.readers.pop(c, None)
+    node.asking.pop(c, None)
+    return SERVER[b"reset"](c, args)
 
 
 def publish(c: Client, args: list[bytes]) -> Reply:
@@ -54,17 +72,23 @@ def spublish(c: Client, args: list[bytes]) -> Reply:
     return integer(receivers)
 
 
-def sort(c: Client, args: list[bytes]) -> Reply:
+def sort(name: bytes, c: Client, args: list[bytes]) -> Reply:
     """SORT key ...: by the values of the key itself, for other keys may be elsewhere."""
     at = 2
-    while at < len(args) - 1:
+    while at < len(args):
         word = args[at].lower()
-        if word == b"get" or (word == b"by" and b"*" in args[at + 1]):
+        length = _SORT_WORDS.get(word)
+        if length is None or at + length > len(args) or (word, name) == (b"store", b"sort_ro"):
+            break  # a server refuses this word
+        if word == b"limit":
+            parse_int(args[at + 1])
+            parse_int(args[at + 2])
+        elif word == b"get" or (word == b"by" and b"*" in args[at + 1].partition(b"\0")[0]):
             raise CommandError(
                 f"ERR {word.decode().upper()} option of SORT denied in Cluster mode."
             )
-        at += _SORT_SKIPS.get(word, 1)
-    return SERVER[args[0].lower()](c, args)
+        at += length
+    return SERVER[name](c, args)
 
 
 def debug(c: Client, args: list[bytes]) -> Reply:
@@ -90,8 +114,9 @@ HANDLERS: dict[bytes, Handler] = {
     b"copy": copy,
     b"debug": debug,
     b"publish": publish,
+    b"reset": reset,
     b"select": select,
-    b"sort": sort,
-    b"sort_ro": sort,
+    b"sort": partial(sort, b"sort"),
+    b"sort_ro": partial(sort, b"sort_ro"),
     b"spublish": spublish,
 }

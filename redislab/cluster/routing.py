@@ -35,6 +35,7 @@ class Request(NamedTuple):
         reads_replicas: the client has said READONLY.
         for_channels: it is about shard channels, which have no data that could be on their way.
         moves_keys: it is MIGRATE.
+        is_transaction: it is EXEC, which passes for a read while the cluster is down.
     """
 
     keys: Sequence[bytes]
@@ -43,6 +44,7 @@ class Request(NamedTuple):
     reads_replicas: bool = False
     for_channels: bool = False
     moves_keys: bool = False
+    is_transaction: bool = False
 
 
 class Rules(NamedTuple):
@@ -120,4 +122,4 @@ def _refused_when_down(request: Request, rules: Rules) -> str | None:
         return None if rules.channels_when_down else DOWN
     if not rules.reads_when_down:
         return DOWN
-    return DOWN_FOR_WRITES if request.writes else None
+    return DOWN_FOR_WRITES if request.writes and not request.is_transaction else None

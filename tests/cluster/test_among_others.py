@@ -1,0 +1,211 @@
+"""Clients of a node that has a third of the slots, ours and a real one, call by call.
+
+The key `b` lies in slot 3300 of the node itself, `c` in 7365 of the puppet `b`, and `a` in 15495.
+A line of a scene is a call. `2 ` before it takes a second connection. `> ` sends it without waiting
+for the reply, `<` reads that, and `? ` waits until INFO says something.
+"""
+
+from contextlib import ExitStack
+
+import pytest
+
+from tests.cluster.puppets import A, B, ask, play, until
+from tests.differential.harness import show
+from tests.servers import Wire, our_server, real_server
+
+pytestmark = pytest.mark.redis
+
+IMPORT = f"CLUSTER SETSLOT 7365 IMPORTING {B}"
+READ = "EVAL \"return redis.call('get', KEYS[1])\" 1"
+SCENES = {
+    "a script is asked for": f"""
+        {IMPORT}
+        {READ} c
+        ASKING
+        {READ} c
+        {READ} c
+        ASKING
+        MULTI
+        {READ} c
+        SET c 1
+        EXEC
+        GET c
+    """,
+    "asking outlasts a pause": f"""
+        {IMPORT}
+        2 CLIENT PAUSE 60000 WRITE
+        ASKING
+        > SET c 1
+        2 ? blocked_clients:1
+        2 CLIENT UNPAUSE
+        <
+        GET c
+    """,
+    "asking is for one request": f"""
+        {IMPORT}
+        ASKING
+        PING
+        GET c
+        ASKING
+        ASKING
+        GET c
+        ASKING
+        GET a
+        GET c
+        MULTI
+        ASKING
+        EVAL "return redis.call('get', 'c')" 0
+        EXEC
+        GET c
+        ASKING
+        MULTI
+        DISCARD
+        GET c
+        ASKING
+        MULTI
+        RESET
+        GET c
+        ASKING
+        MULTI
+        GET c
+        GET a
+        EXEC
+        GET c
+        ASKING
+        BLPOP c 0.01
+        GET c
+        ASKING
+        MGET c {{c}}2
+    """,
+    "keys are found in a request that is wrong as well": """
+        PFMERGE a
+        XREAD STREAMS a c 0
+        XREAD FOO STREAMS a 0
+        ZUNIONSTORE a 0 c
+        ZUNIONSTORE a 1 c
+        LMPOP 1x a LEFT
+        MSET a 1 c
+        BLPOP a c
+        OBJECT ENCODING a
+        SUNSUBSCRIBE a
+        SUNSUBSCRIBE
+    """,
+    "a slot leaves": f"""
+        SET b 1
+        CLUSTER SETSLOT 3300 MIGRATING {B}
+        MGET b {{b}}2
+        GET {{b}}2
+        {READ} {{b}}2
+        EVAL "return redis.call('get', '{{b}}2')" 1 b
+        SPUBLISH b x
+        MULTI
+        SPUBLISH {{b}}2 x
+        EXEC
+        MULTI
+        GET b
+        2 DEL b
+        EXEC
+    """,
+    "who waits is sent on": f"""
+        > BLPOP b 0
+        2 ? blocked_clients:1
+        2 CLUSTER SETSLOT 3300 NODE {B}
+        <
+        2 CLUSTER SETSLOT 3300 NODE {A}
+        SSUBSCRIBE b
+        2 CLUSTER SETSLOT 3300 NODE {B}
+        <
+        SSUBSCRIBE b
+        GET {{b}}
+        2 CLUSTER SETSLOT 3300 NODE {A}
+    """,
+    "the keys of a script lie in the slot of its transaction": """
+        MULTI
+        GET b
+        EVAL "#!lua\\nreturn redis.call('get', 'f')" 0
+        EXEC
+        MULTI
+        EVAL "#!lua\\nreturn redis.call('get', 'f')" 0
+        EVAL "#!lua\\nreturn redis.call('get', 'b')" 0
+        EXEC
+        EVAL "#!lua\\nreturn redis.call('get', 'f')" 0
+        EVAL "#!lua\\nreturn redis.call('get', 'f')" 1 b
+    """,
+    "the cluster is down": f"""
+        CONFIG SET cluster-allow-reads-when-down yes
+        MULTI
+        SET b 1
+        2 CLUSTER DELSLOTS 0
+        2 ? cluster_state:fail
+        EXEC
+        SET b 1
+        GET b
+        {READ} b
+        EVAL "return redis.call('set', KEYS[1], 1)" 1 b
+        EVAL "#!lua\\nreturn 1" 1 b
+        EVAL_RO "#!lua\\nreturn 1" 1 b
+        EVAL_RO "#!lua flags=no-writes\\nreturn 1" 1 b
+        GET ""
+        SPUBLISH b x
+        CONFIG SET cluster-allow-reads-when-down no
+        GET b
+        CLUSTER ADDSLOTS 0
+        ? cluster_state:ok
+    """,
+    "a replica is read from": f"""
+        CLUSTER FLUSHSLOTS
+        CONFIG SET cluster-require-full-coverage no
+        CLUSTER REPLICATE {B}
+        ? cluster_state:ok
+        CLUSTER FAILOVER ""
+        GET c
+        READONLY
+        GET c
+        GET a
+        SET c 1
+        EVAL_RO "#!lua\\nreturn 1" 1 c
+        MULTI
+        GET c
+        EXEC
+        RESET
+        GET c
+        SPUBLISH c x
+    """,  # the last one, for the node stays a replica
+}
+
+
+@pytest.fixture(scope="module")
+def nodes(tmp_path_factory):
+    pytest.importorskip("lupa")
+    with (
+        play(real_server, tmp_path_factory.mktemp("real")) as real,
+        play(our_server, tmp_path_factory.mktemp("ours"), others=(real.b, real.c)) as ours,
+    ):
+        real.until_it_serves()
+        ours.until_it_serves()
+        yield real, ours
+
+
+def heard(node, scene):
+    """Each call of a scene with its reply."""
+    node.tell("FLUSHALL")
+    for slot in (3300, 7365):
+        node.tell(f"CLUSTER SETSLOT {slot} STABLE")
+    found = []
+    with ExitStack() as stack:
+        first, second = (stack.enter_context(Wire(node.address)) for _ in range(2))
+        for line in map(str.strip, scene.strip().splitlines()):
+            wire, call = (second, line[2:]) if line.startswith("2 ") else (first, line)
+            if call.startswith("> "):
+                wire.send(*call[2:].encode().split())
+            elif call.startswith("? "):
+                until(lambda it=call[2:]: it in node.tell("INFO") + node.tell("CLUSTER INFO"))
+            else:
+                found.append((line, show(wire.read()) if call == "<" else ask(wire, call)))
+    return found
+
+
+@pytest.mark.parametrize("scene", SCENES)
+def test_same_replies(scene, nodes):
+    real, ours = (heard(node, SCENES[scene]) for node in nodes)
+    assert ours == real
