@@ -19,7 +19,7 @@ from redislab.engine.table import Reply as Answer
 from redislab.server.arguments import integer_argument
 from redislab.server.migratesockets import BrokenError
 from redislab.server.persistence.disk import in_background
-from redislab.wire.resp import OK, bulk, bulks, error, simple
+from redislab.wire.resp import OK, bulk, bulks, simple
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
@@ -104,7 +104,7 @@ async def _answer_later(
         stands = True
         node.stand_still()
 
-    late = node.loop.call_later(_BRIEF_S, stand_still)
+    began, late = node.clock(), node.loop.call_later(_BRIEF_S, stand_still)
     try:
         outcome = await work
     finally:
@@ -115,6 +115,8 @@ async def _answer_later(
     if was_master and node.role != "master":
         return  # its master decides about the keys now, and the client was told
     reply = _finish(c, migration, outcome)
+    if (seconds := node.clock() - began) >= node.slow_seconds:
+        node.note_slow(c, args, seconds)
     took = outcome.moved and not migration.copy
     if took and node.engine.propagating and c.executing is not None:
         node.propagate(c, c.executing, args)
@@ -133,7 +135,7 @@ def _parse(args: list[bytes]) -> Migration:
         elif word == b"replace":
             replace = True
         elif word == b"auth" and more:
-            credentials = (args[at + 1],)
+            credentials = (*credentials[:-1], args[at + 1])  # a user of AUTH2 stays
             at += 1
         elif word == b"auth2" and more > 1:
             credentials = (args[at + 1], args[at + 2])
@@ -216,9 +218,8 @@ def _finish(c: Client, migration: Migration, outcome: Outcome) -> bytes:
     if outcome.moved and not migration.copy:
         for key in outcome.moved:
             c.db.remove(key)
-            c.db.touched(key)
+            c.db.changed(key, b"del")
         c.rewrite(b"DEL", *outcome.moved)
     if not outcome.failure:
         return OK
-    c.node.count_error(outcome.failure)
-    return error(outcome.failure)
+    return c.node.failed(c.executing, CommandError(outcome.failure))

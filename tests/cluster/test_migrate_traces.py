@@ -1,0 +1,42 @@
+"""What MIGRATE leaves behind on its source, ours and a real one: events, slow log, statistics."""
+
+import re
+
+import pytest
+
+from tests.cluster.puppets import ask
+from tests.differential.harness import show
+from tests.servers import HOST, Wire, our_server, real_server
+
+pytestmark = pytest.mark.redis
+
+
+def traces(server, target):
+    options = ("--notify-keyspace-events", "Kg", "--slowlog-log-slower-than", "0")
+    with server(*options) as source, Wire(source) as wire, Wire(source) as listener:
+        move = f"MIGRATE {HOST} {target.port}"
+        ask(listener, "PSUBSCRIBE *")
+        said = [
+            ask(wire, line)
+            for line in (
+                "MSET a 1 b 2 c 3",
+                f'{move} "" 0 5000 REPLACE KEYS a b',
+                f"{move} c 0 5000 REPLACE COPY",
+                "MULTI",
+                f"{move} c 0 5000",
+                "EXEC",
+                f"{move} c 0 5000 AUTH2 nobody one AUTH two",
+            )
+        ]
+        said.append(show(wire.call(b"SLOWLOG", b"GET", b"1").items[0].items[3]))
+        said += re.findall(r"cmdstat_migrate:.*?(failed_calls=\d+)", ask(wire, "INFO commandstats"))
+        listener.send(b"PING")
+        while "pong" not in said[-1]:
+            said.append(show(listener.read()))
+        return said
+
+
+def test_it_leaves_the_same_traces():
+    pytest.importorskip("greenlet")
+    with real_server() as target:
+        assert traces(our_server, target) == traces(real_server, target)
