@@ -2,15 +2,15 @@
 
 - An election has one winner in an epoch, and a master votes once in an epoch, also over a restart.
 - Epochs never go back while a node runs; that of its last vote does not over a restart either.
-- A slot has one owner in an epoch.
+- No two masters have the same epoch, and so a slot has one owner in an epoch.
 - A master has no key in a slot that it neither serves nor is given.
 
-Two things follow from how Redis Cluster works, and are only noted. Whoever is given a slot takes a
-new epoch without asking anybody (`clusterBumpConfigEpochWithoutConsensus` in `src/cluster.c` of
-Redis 7.0), which a replica may be elected with at the same moment. Until one of the two takes
-another epoch, both may name themselves the owner of that slot. And a replica that is elected keeps
+Two exceptions follow from how Redis Cluster works. Whoever is given a slot takes a new epoch
+without asking anybody (`clusterBumpConfigEpochWithoutConsensus` in `src/cluster.c` of Redis 7.0),
+and another node may get the same one. That is excused only if one of the two has taken it in this
+way, and noted if both name themselves the owner of a slot. And a replica that is elected keeps
 whatever keys it has: those of a slot that was on its way, or those of its former master, if it has
-just changed shards.
+just changed shards. That is noted, too.
 """
 
 from __future__ import annotations
@@ -18,14 +18,16 @@ from __future__ import annotations
 import re
 from collections.abc import Iterable
 from dataclasses import dataclass
+from itertools import combinations
 from typing import NamedTuple
 
 from redislab.chaos.checks import Failure
 from redislab.cluster.model import Cluster
-from redislab.cluster.slots import numbers
+from redislab.cluster.slots import lowest, numbers
 from redislab.worlds.base import LogLine
 
 _WON = re.compile(r"configEpoch set to (\d+) after successful failover")
+_TAKEN = re.compile(r"New configEpoch set to (\d+)")
 _VOTED = re.compile(r"Failover auth granted to (\w{40}) for epoch (\d+)")
 
 
@@ -97,15 +99,20 @@ class ClusterChecks:
         self._votes: dict[tuple[str, int], str] = {}
         self._seen: dict[str, Sight] = {}
         self._ended: dict[str, None] = {}
+        self._elected: dict[str, int] = {}  # since the last look, and in which epoch
+        self._unasked: set[tuple[str, int]] = set()  # who has taken which epoch without a vote
         self._doubled: dict[tuple[int, str, str], None] = {}
         self._strays: dict[tuple[str, int], None] = {}
 
     def line(self, name: str, line: LogLine) -> None:
         """A node has logged a line."""
         if won := _WON.search(line.text):
+            self._elected[name] = int(won[1])
             first = self.winners.setdefault(int(won[1]), name)
             if first != name:
                 self._fail(line.time, f"{name} is elected in epoch {won[1]}, in which {first} was")
+        elif taken := _TAKEN.search(line.text):
+            self._unasked.add((name, int(taken[1])))
         elif voted := _VOTED.search(line.text):
             first = self._votes.setdefault((name, int(voted[2])), voted[1])
             if first != voted[1]:
@@ -145,20 +152,25 @@ class ClusterChecks:
             earlier, later = getattr(before, what), getattr(after, what)
             if must_be_kept and later < earlier:
                 self._fail(time, f"the {what} of {after.name} goes back from {earlier} to {later}")
+        # A master that shares its epoch moves on to the next, which only a verbose log would tell.
+        had = self._elected.pop(after.name, before.config_epoch if before.is_master else None)
+        if had is not None and after.config_epoch > had:
+            self._unasked.add((after.name, after.config_epoch))
 
     def _hold_owners(self, time: float, masters: list[Sight]) -> None:
-        """A slot has one owner in an epoch."""
-        for place, one in enumerate(masters):
-            for other in masters[place + 1 :]:
-                both = one.slots & other.slots
-                key = (one.config_epoch, one.name, other.name)
-                if one.config_epoch != other.config_epoch or not both or key in self._doubled:
-                    continue
-                self._doubled[key] = None
-                slot = next(numbers(both))
-                told = f"{one.name} and {other.name} both serve slot {slot} in epoch {key[0]}"
-                # One of them was elected at most, or there were two winners, which is told above.
-                self.notes.append(Failure(time, told))
+        """An epoch has one master, and a slot one owner in it."""
+        for one, other in combinations(masters, 2):
+            epoch, both = one.config_epoch, one.slots & other.slots
+            key = (epoch, one.name, other.name)
+            if epoch != other.config_epoch or key in self._doubled:
+                continue
+            is_excused = not self._unasked.isdisjoint({(one.name, epoch), (other.name, epoch)})
+            if is_excused and not both:
+                continue
+            self._doubled[key] = None
+            what = f"serve slot {lowest(both)} in" if both else "have"
+            told = Failure(time, f"{one.name} and {other.name} both {what} epoch {epoch}")
+            (self.notes if is_excused else self.failures).append(told)
 
     def keys(self, time: float, seen: Sight, used: int, given: int, *, inherited: int) -> None:
         """The slots in which a master has keys.

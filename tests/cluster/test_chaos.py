@@ -6,6 +6,7 @@ from redislab.chaos.clusterchecks import ClusterChecks, Sight
 from redislab.chaos.command import carry_out
 from redislab.chaos.draw import draw
 from redislab.chaos.schedule import Action, ClusterSetup, Schedule
+from redislab.cluster import election
 from redislab.worlds.base import LogLine
 
 A, B = "a" * 40, "b" * 40
@@ -62,15 +63,53 @@ def test_an_epoch_that_goes_back_and_a_key_that_is_nobodys_are_seen():
     assert checks.failures.pop().what == "one has keys in slot 2, which it does not serve"
 
 
-def test_two_owners_in_an_epoch_are_noted_once():
+MASTER = Sight("one", is_master=True, epoch=5, config_epoch=5, vote_epoch=4, slots=0b0011)
+REPLICA = MASTER._replace(name="two", is_master=False, config_epoch=2, slots=0)
+
+
+def twins(before, logged, slots):
+    """What is said of a second node that comes to have the epoch of `MASTER`."""
     checks = ClusterChecks()
-    one = Sight("one", is_master=True, epoch=5, config_epoch=5, vote_epoch=4, slots=0b0011)
-    two = one._replace(name="two", slots=0b0110)
-    for time in (1.0, 2.0):
-        checks.look(time, [one, two._replace(epoch=5 + int(time))])
-    assert [note.what for note in checks.notes] == [
-        "one and two both serve slot 1 in epoch 5",
-    ]
+    checks.look(1.0, [MASTER, before])
+    for text in logged:
+        checks.line("two", LogLine(1.5, f"7:M 01 Jan 2025 00:00:01.500 # {text}"))
+    for time in (2, 3):
+        checks.look(time, [MASTER, MASTER._replace(name="two", slots=slots, epoch=5 + time)])
+    return [each.what for each in checks.failures], [each.what for each in checks.notes]
+
+
+@pytest.mark.parametrize("logged", [[], ["configEpoch set to 5 after successful failover"]])
+def test_an_epoch_that_two_masters_were_given_is_a_failure(logged):
+    assert twins(REPLICA, logged, 0b0110) == (["one and two both serve slot 1 in epoch 5"], [])
+    assert twins(REPLICA, logged, 0b1100) == (["one and two both have epoch 5"], [])
+
+
+@pytest.mark.parametrize(
+    ("before", "logged"),
+    [
+        (REPLICA, ["New configEpoch set to 5"]),
+        (REPLICA, ["configEpoch set to 4 after successful failover"]),
+        (REPLICA._replace(is_master=True, slots=0b0100), []),
+    ],
+)
+def test_an_epoch_that_was_taken_without_a_vote_may_be_shared(before, logged):
+    assert twins(before, logged, 0b0110) == ([], ["one and two both serve slot 1 in epoch 5"])
+    assert twins(before, logged, 0b1100) == ([], [])
+
+
+def test_a_replica_that_wins_without_a_new_epoch_fails_the_schedule(monkeypatch):
+    win = election._win
+
+    def with_the_epoch_of_its_master(membership, *more):
+        cluster = membership.cluster
+        cluster.election.epoch = cluster.myself.master.config_epoch
+        cluster.myself.config_epoch = 0
+        win(membership, *more)
+
+    monkeypatch.setattr(election, "_win", with_the_epoch_of_its_master)
+    actions = (Action(1.0, "failover", "redis-4"),)
+    report = carry_out(Schedule(7, 2.0, ClusterSetup(), actions))
+    assert report.failures[0].what == "redis-1 and redis-4 both serve slot 0 in epoch 1"
 
 
 def test_a_cluster_comes_through_a_failover_while_slots_move():
