@@ -6,6 +6,7 @@ and goes on with whatever is under way. Follows `clusterCron` in `src/cluster.c`
 
 from __future__ import annotations
 
+from functools import cache
 from typing import TYPE_CHECKING
 
 from redislab.cluster import election, gossip, handover, orphans
@@ -19,11 +20,23 @@ if TYPE_CHECKING:
 
 # Redis sets its timer anew after each look, so the next one comes a little late. With a short
 # timeout that decides whether a pong is old enough for a ping now or a tenth of a second later.
-PERIOD_S = 1 / LOOKS_A_SECOND + 0.0005
+_LATE_S = 0.0005
+_PERIOD_MS = 1000 // LOOKS_A_SECOND
 _LEAST_HANDSHAKE_MS = 1000
 _DOWN = Flag.FAIL | Flag.PFAIL
 _UNSURE = Flag.PFAIL | Flag.HANDSHAKE
 _UNREACHABLE = Flag.MYSELF | Flag.NOADDR
+
+
+@cache
+def period_s(hz: int) -> float:
+    """The time between two looks of a node whose own timer goes off `hz` times a second.
+
+    Redis looks at a tick of that timer: after as many whole ticks as fit into a tenth of a second,
+    and after one at least.
+    """
+    tick_ms = 1000 // hz
+    return max(1, _PERIOD_MS // tick_ms) * tick_ms / 1000 + _LATE_S
 
 
 class Cron:
@@ -35,12 +48,14 @@ class Cron:
 
     def start(self) -> None:
         """Begin."""
-        self.membership.host.call_later(PERIOD_S, self._run)
+        host = self.membership.host
+        host.call_later(period_s(host.config.hz), self._run)
 
     def _run(self) -> None:
         host = self.membership.host
-        host.call_later(PERIOD_S, self._run)
-        if host.asleep:
+        host.call_later(period_s(host.config.hz), self._run)
+        # Beside a busy script Redis reads the bus and answers pings, but no timer goes off.
+        if host.asleep or host.cron.paused or host.scripts.slow.client is not None:
             return
         self._looks += 1
         look(self.membership, ping_somebody=self._looks % LOOKS_A_PING == 0)

@@ -11,6 +11,8 @@ from redislab.server.host import Host
 
 if TYPE_CHECKING:
     from redislab.server.configuration.config import Config
+    from redislab.server.cron import Cron
+    from redislab.server.scripting.scripts import Scripts
     from redislab.server.tls import Tls
 
 
@@ -25,6 +27,16 @@ class ClusterHost(Host, Protocol):
     @property
     def asleep(self) -> bool:
         """Whether it stands still, and hears nobody."""
+        ...
+
+    @property
+    def cron(self) -> Cron:
+        """Its own periodic work, which may be paused."""
+        ...
+
+    @property
+    def scripts(self) -> Scripts:
+        """Its scripts, one of which may keep it busy."""
         ...
 
     @property
