@@ -92,6 +92,15 @@ class Guard:
         if found is not None:
             raise RedirectError(self._words(found, client))
 
+    def note_refused(self, client: Client, entry: Entry | None) -> None:
+        """A request that was not run uses up ASKING like any other (`resetClient`)."""
+        if client.multi is None and (entry is None or entry.name != "asking"):
+            self._node.asking.pop(client, None)
+
+    def reads_replicas(self, client: Client) -> bool:
+        """Whether a client has said READONLY."""
+        return client in self._node.readers
+
     def _is_at_home(self, entry: Entry, args: list[bytes], asking: bool) -> bool:
         """Whether a request with one key at most is served here without further questions."""
         if entry.name in self._keyless:

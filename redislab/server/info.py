@@ -255,7 +255,7 @@ def _stats(node: Node) -> Fields:
         ("pubsubshard_channels", len(pubsub.shard_channels)),
         ("latest_fork_usec", 0),
         ("total_forks", 0),
-        ("migrate_cached_sockets", 0),
+        ("migrate_cached_sockets", len(node.migrate_sockets)),
         ("slave_expires_tracked_keys", len(engine.own_expiring)),
         ("active_defrag_hits", 0),
         ("active_defrag_misses", 0),

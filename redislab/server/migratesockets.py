@@ -134,6 +134,9 @@ class MigrateSockets:
         self.node = node
         self._sockets: dict[tuple[bytes, bytes], MigrateSocket] = {}
 
+    def __len__(self) -> int:
+        return len(self._sockets)
+
     async def get(self, host: bytes, port: bytes, timeout_s: float) -> MigrateSocket:
         """A connection that is there, or a new one.
 

@@ -5,13 +5,14 @@ A line of a scene is a call. `2 ` before it takes a second connection. `> ` send
 for the reply, `<` reads that, and `? ` waits until INFO says something.
 """
 
+import re
 from contextlib import ExitStack
 
 import pytest
 
 from tests.cluster.puppets import A, B, ask, play, until
 from tests.differential.harness import show
-from tests.servers import Wire, our_server, real_server
+from tests.servers import HOST, Wire, our_server, real_server
 
 pytestmark = pytest.mark.redis
 
@@ -76,6 +77,44 @@ SCENES = {
         GET c
         ASKING
         MGET c {{c}}2
+    """,
+    "a request that is refused uses up asking": f"""
+        {IMPORT}
+        ASKING
+        NONSENSE
+        GET c
+        ASKING
+        GET
+        GET c
+        ASKING
+        CLUSTER NONSENSE
+        GET c
+        ASKING
+        MULTI 1
+        GET c
+        ASKING
+        ASKING 1
+        GET c
+        ASKING 1
+        GET c
+        ASKING
+        MULTI
+        NONSENSE
+        SAVE
+        GET c
+        EXEC 1
+        GET c
+        ACL SETUSER reader ON NOPASS ~c +get +asking
+        AUTH reader x
+        ASKING
+        SET c 1
+        GET c
+        ASKING
+        GET b
+        GET c
+        ASKING
+        MULTI
+        GET c
     """,
     "keys are found in a request that is wrong as well": """
         PFMERGE a
@@ -209,3 +248,48 @@ def heard(node, scene):
 def test_same_replies(scene, nodes):
     real, ours = (heard(node, SCENES[scene]) for node in nodes)
     assert ours == real
+
+
+def test_a_client_that_reads_from_replicas_is_flagged(nodes):
+    def flags(node):
+        with Wire(node.address) as wire:
+            for call in ("READONLY", "RESET", "CLIENT NO-EVICT on", "READONLY", "READWRITE"):
+                ask(wire, call)
+                yield re.search(r"flags=(\w+)", ask(wire, "CLIENT INFO"))[1]
+
+    real, ours = (list(flags(node)) for node in nodes)
+    assert ours == real == ["r", "N", "e", "re", "e"]
+
+
+@pytest.mark.parametrize("server", [real_server, our_server])
+def test_the_bus_counts_against_maxclients(server, tmp_path):
+    with play(server, tmp_path) as node, Wire(node.address) as first:
+        until(lambda: "connected_clients:1" in ask(first, "INFO clients"))
+        ask(first, "CONFIG SET maxclients 6")  # two for each of the puppets
+        with Wire(node.address) as second:
+            assert "PONG" in ask(second, "PING")
+            with Wire(node.address) as third:
+                refusal = third.read().text
+        assert refusal == b"ERR max number of clients + cluster connections reached"
+        assert "rejected_connections:1" in ask(first, "INFO stats")
+
+
+@pytest.mark.parametrize("server", [real_server, our_server])
+def test_the_connections_that_migrate_keeps_are_counted(server):
+    with server() as source, real_server() as target, Wire(source) as wire:
+        for kept in (0, 1, 1):
+            assert f"migrate_cached_sockets:{kept}" in ask(wire, "INFO stats")
+            ask(wire, "SET b 1")
+            assert "OK" in ask(wire, f"MIGRATE {HOST} {target.port} b 0 10000 REPLACE")
+
+
+@pytest.mark.parametrize("server", [real_server, our_server])
+def test_a_request_that_is_refused_uses_up_caching_as_well(server):
+    with server() as address, Wire(address, 3) as wire:
+        ask(wire, "CLIENT TRACKING on OPTIN")
+        kept = []
+        for call in ("NONSENSE", "GET", "CLIENT NONSENSE", "CLIENT ID 1"):
+            ask(wire, "CLIENT CACHING yes")
+            ask(wire, call)
+            kept.append("caching-yes" in ask(wire, "CLIENT TRACKINGINFO"))
+        assert kept == [False, False, False, True]

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from asyncio import Transport
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, cast
 
 from redislab.engine.errors import CommandError, shown, syntax_error
 from redislab.engine.table import Reply, command
@@ -21,6 +21,7 @@ from redislab.wire.resp import NULL, OK, ONE, ZERO, bulk, integer, verbatim
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
+    from redislab.server.host import Router
 
 __all__ = ["describe", "tracking"]
 
@@ -123,6 +124,7 @@ def describe(client: Client, args: Sequence[bytes] = ()) -> str:
 
 def _flags(client: Client) -> str:
     tracker = client.tracker
+    router = cast("Router | None", client.node.router)
     marks = (
         ("S", client.is_replica),
         ("M", client.is_master),
@@ -136,6 +138,7 @@ def _flags(client: Client) -> str:
         ("d", client.dirty_watch),
         ("c", client.close_after_reply),
         ("U", client.unix_socket),
+        ("r", router is not None and router.reads_replicas(client)),
         ("e", client.no_evict),
     )
     return "".join(letter for letter, holds in marks if holds) or "N"

@@ -57,8 +57,10 @@ class Limits:
         node = self.node
         if node.stopping:
             return "ERR the server is shutting down"
-        if len(node.clients) >= node.config.maxclients:
+        if len(node.clients) + node.bus_connections >= node.config.maxclients:
             node.stats.rejected_connections += 1
+            if node.mode == "cluster":
+                return "ERR max number of clients + cluster connections reached"
             return "ERR max number of clients reached"
         default = node.acl.default
         if node.config.protected_mode and default.no_password and not _is_local(transport):

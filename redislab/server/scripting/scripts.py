@@ -74,7 +74,6 @@ class Running:
         out_of_memory: whether memory was short when it began.
         wrote, has_read: whether it has called a command that does.
         may_cross_slots: its keys may lie in several slots of a cluster.
-        slot: that its keys lie in; None until it has used one.
     """
 
     caller: Client
@@ -88,7 +87,6 @@ class Running:
     wrote: bool = False
     has_read: bool = False
     may_cross_slots: bool = True
-    slot: int | None = None
 
 
 class Scripts:
