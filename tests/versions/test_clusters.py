@@ -14,9 +14,9 @@ from redislab.cluster.slots import key_slot
 from redislab.labs.cluster import ClusterLab
 from redislab.worlds import programs
 from tests.patience import until
-from tests.versions.packages import program
+from tests.versions.packages import IN_CLUSTERS, program
 
-NAMES = os.environ.get("SERVERS", "redis-8.2 valkey-9.1").split()
+NAMES = os.environ.get("SERVERS", " ".join(IN_CLUSTERS)).split()
 
 pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(600)]
 
