@@ -1,17 +1,35 @@
-"""A stock redis-py client of a cluster, in any world: its connections are the world's."""
+"""A stock redis-py client of a cluster, in any world: its connections are the world's.
+
+Apart from its connections, the blocking client sleeps between its tries, and moves subscriptions to
+shard channels in a thread. In a simulation the first would let no time pass, and the second would
+run the loop beside whoever runs it already. There it gets a subclass that does neither. Nothing in
+redis-py itself is changed, so other clients of the process are as they were.
+"""
 
 from __future__ import annotations
 
+import asyncio
+import time
 from collections.abc import Mapping
+from types import FunctionType, SimpleNamespace
 from typing import Any
 
 import redis
 import redis.asyncio
-from redis.cluster import RedisCluster
+from redis.cluster import ClusterPipeline, ClusterPubSub, RedisCluster
 from redis.connection import ConnectionPool
+from redis.retry import Retry
+
+from redislab.worlds.clients import RoutedAsyncConnection
+from redislab.worlds.sim.client import Driver, SeededBackoff, SimConnection, SimRetry
+from redislab.worlds.sim.loop import SimLoop
 
 # `RedisCluster` gives these to its connections itself.
 _ITS_OWN = ("retry",)
+_OUTSIDE = (
+    "a client of a simulation connects only within lab.run; redis-py begins a transaction in a"
+    " thread of its own unless `await client.initialize()` comes first"
+)
 
 
 def cluster_client(
@@ -28,15 +46,78 @@ def cluster_client(
             super().__init__(connection_class=connection, **given, **kept)
 
     plain = {name: value for name, value in options.items() if name not in _ITS_OWN}
-    return RedisCluster.from_url(f"redis://{host}:{port}", connection_pool_class=Pool, **plain)
+    url = f"redis://{host}:{port}"
+    if not issubclass(connection, SimConnection):
+        return RedisCluster.from_url(url, connection_pool_class=Pool, **plain)
+    client: Any = _simulated(connection.driver).from_url(url, connection_pool_class=Pool, **plain)
+    client.set_retry(Retry(SeededBackoff(connection.driver.random), client.retry.get_retries()))
+    return client
 
 
 def async_cluster_client(
     connection: type[redis.asyncio.Connection], host: str, port: int, options: Mapping[str, Any]
 ) -> Any:
     """The same for asyncio, whose client has no argument for the class."""
+    if not issubclass(connection, RoutedAsyncConnection):
+        connection = _confined(connection)
     client = redis.asyncio.RedisCluster(host, port, **options)
     client.connection_kwargs["connection_class"] = connection
     for node in client.nodes_manager.startup_nodes.values():
         node.connection_class = connection
     return client
+
+
+def _confined(connection: type[redis.asyncio.Connection]) -> type[redis.asyncio.Connection]:
+    """Connections of a simulation, which on any other loop would reach this machine's own ports."""
+
+    async def connect(self: redis.asyncio.Connection) -> None:
+        if not isinstance(asyncio.get_running_loop(), SimLoop):
+            raise RuntimeError(_OUTSIDE)  # noqa: TRY004 - no argument is of a wrong type
+        await connection._connect(self)  # type: ignore[no-untyped-call]
+
+    return type(connection.__name__, (connection,), {"_connect": connect})
+
+
+class _SimPubSub(ClusterPubSub):
+    """Subscriptions that follow their slots without a thread."""
+
+    def on_slots_changed(self) -> None:
+        """The client has learned of other owners; redis-py logs what goes wrong here."""
+        if self.shard_channels:
+            self.reinitialize_shard_subscriptions()  # type: ignore[no-untyped-call]
+
+
+def _simulated(driver: Driver) -> type[RedisCluster]:
+    """The class of a blocking client that waits in virtual time."""
+
+    def sleep(seconds: float) -> None:
+        driver.wait(lambda: False, seconds)
+
+    clock = SimpleNamespace(**vars(time) | {"sleep": sleep})
+
+    class SimPipeline(ClusterPipeline):
+        """It sends by itself what has failed in a batch."""
+
+        _execute_command = _seeing(ClusterPipeline._execute_command, time=clock)
+
+    class SimCluster(RedisCluster):
+        """redis-py's own code, with another `time.sleep`."""
+
+        _execute_command = _seeing(RedisCluster._execute_command, time=clock)
+        transaction = _seeing(RedisCluster.transaction, time=clock)
+        pipeline = _seeing(RedisCluster.pipeline, ClusterPipeline=SimPipeline)
+        pubsub = _seeing(RedisCluster.pubsub, ClusterPubSub=_SimPubSub)
+
+        def set_retry(self, retry: Retry) -> None:
+            """Transactions wait as this says."""
+            self.retry = SimRetry(driver, retry._backoff, retry._retries, retry._supported_errors)
+
+    return SimCluster
+
+
+def _seeing(function: Any, **names: object) -> Any:
+    """A copy of a function, for which some global names mean other things."""
+    seen = function.__globals__ | names
+    copy = FunctionType(function.__code__, seen, None, function.__defaults__, function.__closure__)
+    copy.__kwdefaults__ = function.__kwdefaults__
+    return copy

@@ -2,12 +2,16 @@
 
 import asyncio
 import gc
+import socket
+import threading
+import time
+from unittest.mock import Mock
 
 import pytest
 import redis
 import redis.asyncio
 from redis.asyncio.retry import Retry
-from redis.backoff import NoBackoff
+from redis.backoff import ConstantBackoff, NoBackoff
 from redis.exceptions import RedisClusterException
 
 from redislab.cluster.slots import key_slot
@@ -169,6 +173,66 @@ def test_the_asyncio_client_follows_a_slot_and_lives_on_its_host(world):
             lab.run(client.get("city"))
         assert lab.run(lab.async_client().get("city")) == b"Paris"
         assert lab.run(lab.async_client("redis-2").dbsize()) == 1
+
+
+def test_virtual_time_passes_while_the_blocking_client_waits_for_the_cluster():
+    with ClusterLab(replicas=0) as lab:
+        client = lab.client(require_full_coverage=False)
+        assert isinstance(client, redis.RedisCluster)
+        assert redis.cluster.time is time
+        lab.tell("redis-1", "DELSLOTS", 0)
+        began = lab.now
+        with pytest.raises(redis.exceptions.ClusterDownError):
+            client.get("b")
+        assert lab.now - began > 2.5  # a quarter of a second after each try
+
+
+def test_virtual_time_passes_while_a_pipeline_waits_for_a_slot_that_moves():
+    with ClusterLab(replicas=0) as lab:
+        client = lab.client()
+        client.set("b", 1)
+        lab.tell("redis-1", "SETSLOT", key_slot(b"b"), "MIGRATING", lab.id_of("redis-2"))
+        began = lab.now
+        with pytest.raises(redis.exceptions.ClusterError, match="TTL exhausted"):
+            client.pipeline().exists("b", "{b}2").execute()
+        assert lab.now - began > 0.3
+
+
+def test_the_asyncio_client_does_not_leave_the_simulation(monkeypatch):
+    monkeypatch.setattr(socket.socket, "connect", Mock(side_effect=OSError("a real socket")))
+    with ClusterLab(replicas=0) as lab:
+        client = lab.async_client()
+        with pytest.raises(RedisClusterException, match="only within"):
+            asyncio.run(client.get("b"))
+
+        async def count():
+            await client.initialize()
+            return await client.pipeline(transaction=True).incr("b").execute()
+
+        assert lab.run(count()) == [1]
+
+
+def test_a_transaction_of_the_blocking_client_outlasts_a_failover():
+    with ClusterLab(node_timeout_ms=1000, password="secret") as lab:
+        client = lab.client()
+        client.set_retry(redis.retry.Retry(ConstantBackoff(1), 20))
+        lab.kill(lab.owner("b"))
+        assert client.pipeline(transaction=True).incr("b").incr("b").execute() == [1, 2]
+
+
+def test_a_shard_channel_follows_its_slot_without_a_thread():
+    if not hasattr(redis.cluster.ClusterPubSub, "on_slots_changed"):
+        pytest.skip("this redis-py does not move subscriptions")
+    with ClusterLab(replicas=0) as lab:
+        client, threads = lab.client(), set(threading.enumerate())
+        listener = client.pubsub(ignore_subscribe_messages=True)
+        listener.ssubscribe("b")
+        lab.reshard("redis-2", [key_slot(b"b")])
+        client.get("b")  # so it learns of the move
+        lab.wait_until(lambda _: client.spublish("b", "hello"), 10)
+        heard = [listener.get_sharded_message(timeout=0.1) for _ in range(6)]
+        assert [each["data"] for each in heard if each] == [b"hello"]
+        assert set(threading.enumerate()) <= threads
 
 
 def test_a_master_is_filled_and_emptied_by_its_weight():
