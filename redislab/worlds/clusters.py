@@ -8,7 +8,6 @@ redis-py itself is changed, so other clients of the process are as they were.
 
 from __future__ import annotations
 
-import asyncio
 import time
 from collections.abc import Mapping
 from types import FunctionType, SimpleNamespace
@@ -20,16 +19,10 @@ from redis.cluster import ClusterPipeline, ClusterPubSub, RedisCluster
 from redis.connection import ConnectionPool
 from redis.retry import Retry
 
-from redislab.worlds.clients import RoutedAsyncConnection
 from redislab.worlds.sim.client import Driver, SeededBackoff, SimConnection, SimRetry
-from redislab.worlds.sim.loop import SimLoop
 
 # `RedisCluster` gives these to its connections itself.
 _ITS_OWN = ("retry",)
-_OUTSIDE = (
-    "a client of a simulation connects only within lab.run; redis-py begins a transaction in a"
-    " thread of its own unless `await client.initialize()` comes first"
-)
 
 
 def cluster_client(
@@ -58,24 +51,11 @@ def async_cluster_client(
     connection: type[redis.asyncio.Connection], host: str, port: int, options: Mapping[str, Any]
 ) -> Any:
     """The same for asyncio, whose client has no argument for the class."""
-    if not issubclass(connection, RoutedAsyncConnection):
-        connection = _confined(connection)
     client = redis.asyncio.RedisCluster(host, port, **options)
     client.connection_kwargs["connection_class"] = connection
     for node in client.nodes_manager.startup_nodes.values():
         node.connection_class = connection
     return client
-
-
-def _confined(connection: type[redis.asyncio.Connection]) -> type[redis.asyncio.Connection]:
-    """Connections of a simulation, which on any other loop would reach this machine's own ports."""
-
-    async def connect(self: redis.asyncio.Connection) -> None:
-        if not isinstance(asyncio.get_running_loop(), SimLoop):
-            raise RuntimeError(_OUTSIDE)  # noqa: TRY004 - no argument is of a wrong type
-        await connection._connect(self)  # type: ignore[no-untyped-call]
-
-    return type(connection.__name__, (connection,), {"_connect": connect})
 
 
 class _SimPubSub(ClusterPubSub):

@@ -19,7 +19,7 @@ import errno
 from collections.abc import Callable, Iterable
 from contextvars import Context
 from random import Random
-from typing import TYPE_CHECKING, Any, TypeVar
+from typing import Any, TypeVar
 
 import redis.asyncio
 from redis._parsers import _RESP2Parser, _RESP3Parser
@@ -32,9 +32,7 @@ from redislab.worlds.base import CLIENT_RETRIES
 from redislab.worlds.forks import Origin
 from redislab.worlds.sim.errors import os_error
 from redislab.worlds.sim.hosts import CURRENT, Process
-
-if TYPE_CHECKING:
-    from redislab.worlds.sim.loop import SimLoop
+from redislab.worlds.sim.loop import SimLoop
 
 T = TypeVar("T")
 
@@ -45,6 +43,10 @@ RETRY_SECONDS_MAX = 1.0
 POLL_SECONDS = 0.000_1
 RECEIVE_BYTES = 64 * 1024
 _NO_WAIT = -1.0
+_OUTSIDE = (
+    "an asyncio client of a simulation connects only within lab.run; a RedisCluster begins a"
+    " transaction in a thread of its own unless `await client.initialize()` comes first"
+)
 
 
 class Driver:
@@ -333,10 +335,19 @@ def asyncio_connections(
     options.setdefault("retry", AsyncRetry(SeededBackoff(driver.random), CLIENT_RETRIES))
     if elsewhere:
         return type("SimAsyncConnection", (_AsyncConnection,), {"driver": driver})
-    return redis.asyncio.Connection
+    return _ConfinedConnection
 
 
-class _AsyncConnection(redis.asyncio.Connection):
+class _ConfinedConnection(redis.asyncio.Connection):
+    """redis-py's asyncio connection, which on another loop would reach this machine's own ports."""
+
+    async def _connect(self) -> None:
+        if not isinstance(asyncio.get_running_loop(), SimLoop):
+            raise RuntimeError(_OUTSIDE)  # noqa: TRY004 - no argument is of a wrong type
+        await super()._connect()  # type: ignore[no-untyped-call]
+
+
+class _AsyncConnection(_ConfinedConnection):
     """redis-py's asyncio connection, made on a host of its own."""
 
     driver: Driver
@@ -345,6 +356,6 @@ class _AsyncConnection(redis.asyncio.Connection):
         process = self.driver.context()[CURRENT]
         before = CURRENT.set(process)
         try:
-            await super()._connect()  # type: ignore[no-untyped-call]
+            await super()._connect()
         finally:
             CURRENT.reset(before)
