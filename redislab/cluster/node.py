@@ -31,7 +31,6 @@ if TYPE_CHECKING:
     from redislab.server.environment import Claim, Environment
 
 _PORT_MAX = 65535
-_KNOWN_MOST = 4096
 _HANDOVER = "failover"
 _LINK_BYTES = 1096  # of a connection of Redis at rest
 _MOVED = b"restore-asking"
@@ -60,7 +59,6 @@ class ClusterNode(Node):
         self.membership = Membership(self, Cluster(myself))
         self.key_slots = KeySlots(self)
         self._nodes_file: Claim | None = None
-        self._known_slots: dict[bytes, int] = {}  # of keys that were asked for not long ago
         self.asking: dict[Client, None] = {}
         self.readers: dict[Client, None] = {}
         self.guard = self.router = Guard(self)
@@ -160,7 +158,7 @@ class ClusterNode(Node):
             self.save_nodes(sync=True)
             return
         try:
-            self.membership.cluster = nodesfile.read(text, self.now_ms())
+            self.membership.cluster = nodesfile.read(text, self.now_ms(), self.log.warning)
         except nodesfile.CorruptError:
             self.log.warning("Unrecoverable error: corrupted cluster config file.")
             raise ExitError(1) from None
@@ -237,18 +235,11 @@ class ClusterNode(Node):
         """Whether a client without TLS speaks to a cluster with it: it is told other ports."""
         return self.config.tls_cluster and not client.over_tls
 
-    def quick_commands(self, client: Client) -> dict[bytes, Entry]:
-        """The commands that a session may run for this client if `serves_at_once` agrees."""
-        return {} if client in self.asking else super().quick_commands(client)
-
-    def _serves_at_once(self, args: list[bytes]) -> bool:
+    def _serves_at_once(self, client: Client, args: list[bytes]) -> bool:
         """Whether a key lies in a slot of this node that is not on its way, or comes with it."""
-        cluster, known = self.membership.cluster, self._known_slots
-        slot = known.get(args[1])
-        if slot is None:
-            if len(known) == _KNOWN_MOST:
-                known.clear()
-            slot = known[args[1]] = slots.key_slot(args[1])
+        if client in self.asking:
+            return False  # the guard has to see that it is used up
+        cluster, slot = self.membership.cluster, slots.key_slot(args[1])
         if cluster.owners[slot] is cluster.myself:
             return cluster.is_ok and slot not in cluster.migrating
         return cluster.is_ok and slot in cluster.importing and args[0].lower() == _MOVED

@@ -9,6 +9,7 @@ in the file a last line has the epochs. Either program can be started on the oth
 from __future__ import annotations
 
 import re
+from collections.abc import Callable
 from functools import lru_cache
 
 from redislab.cluster import slots
@@ -98,12 +99,13 @@ def write(cluster: Cluster) -> bytes:
 # -- reading ---------------------------------------------------------------------------------------
 
 
-def read(text: bytes, now: int) -> Cluster:
+def read(text: bytes, now: int, warn: Callable[[str], object] = lambda _line: None) -> Cluster:
     """What a file says.
 
     Args:
         text: of the file.
         now: milliseconds since the epoch, which every time in it becomes.
+        warn: is given a line for the log about whatever is passed over.
 
     Raises:
         CorruptError: it makes no sense, or does not say which node is this one.
@@ -119,10 +121,11 @@ def read(text: bytes, now: int) -> Cluster:
         if fields and fields[0].lower() == "vars":
             if len(fields) % 2 == 0:
                 raise CorruptError
-            epochs |= {
-                name.lower(): _number(value)
-                for name, value in zip(fields[1::2], fields[2::2], strict=True)
-            }
+            for name, value in zip(fields[1::2], fields[2::2], strict=True):
+                if name.lower() in epochs:
+                    epochs[name.lower()] = _number(value)
+                else:
+                    warn(f"Skipping unknown cluster config variable '{name}'")
         elif fields:
             if len(fields) < _FIELDS:
                 raise CorruptError

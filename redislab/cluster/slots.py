@@ -17,7 +17,7 @@ from redislab.wire.bus import SLOTS, Flag
 
 ALL = (1 << SLOTS) - 1
 _LAST_SLOT = SLOTS - 1  # all bits set
-_OPENS, _CLOSES = b"{}"  # as numbers, which are found ten times sooner than bytes
+_OPENS = ord("{")  # a number is found ten times sooner than bytes
 _FEW = 256
 _BITS = bytes.maketrans(b"01", b"\0\1")
 
@@ -25,10 +25,9 @@ _BITS = bytes.maketrans(b"01", b"\0\1")
 def key_slot(key: bytes) -> int:
     """The slot of a key, 0 to 16383. `{user7}.name` and `{user7}.age` have the same."""
     if _OPENS in key:
-        begins = key.index(_OPENS) + 1
-        ends = key.find(_CLOSES, begins)
-        if ends > begins:
-            key = key[begins:ends]
+        tag, is_closed, _ = key.partition(b"{")[2].partition(b"}")
+        if tag and is_closed:
+            key = tag
     return crc_hqx(key, 0) & _LAST_SLOT
 
 

@@ -12,7 +12,7 @@ import asyncio
 import math
 import traceback
 from collections.abc import Callable, Mapping
-from typing import TYPE_CHECKING, ClassVar, Protocol
+from typing import TYPE_CHECKING, ClassVar
 
 from redislab.engine.errors import CommandError
 from redislab.engine.keyspace import Engine
@@ -30,6 +30,7 @@ from redislab.server.environment import Environment
 from redislab.server.events import Events
 from redislab.server.eviction import Eviction
 from redislab.server.exits import ExitError
+from redislab.server.host import Router
 from redislab.server.latency import LatencyMonitor
 from redislab.server.listeners import Listeners
 from redislab.server.log import LEVELS, Log
@@ -54,7 +55,6 @@ from redislab.wire.resp import error
 if TYPE_CHECKING:
     from redislab.server.commands import Entry
     from redislab.server.configuration.config import Config
-    from redislab.server.scripting.scripts import Running
 
 __all__ = ["Environment", "Node", "Router"]
 
@@ -65,18 +65,6 @@ _CROSS_PROTOCOL = (
 )
 
 
-class Router(Protocol):
-    """Says which requests belong to other nodes."""
-
-    def check(self, client: Client, entry: Entry, args: list[bytes]) -> None:
-        """Raises CommandError, with the words that send the client there."""
-        ...
-
-    def check_call(self, running: Running, entry: Entry, args: list[bytes]) -> None:
-        """The same for a command that a script calls."""
-        ...
-
-
 class Node:
     """One Redis node. A Sentinel is one as well, with other commands and without data.
 
@@ -85,7 +73,8 @@ class Node:
         environment: its clocks, random source and log.
 
     Attributes:
-        plain: no gate of the node as a whole can be closed (`gates.node_is_plain`).
+        quick_commands: those that a session may run for a plain client without asking anything
+            first; none while a gate of the node as a whole can be closed (`gates.node_is_plain`).
         current: the client whose command runs now.
         title: what it calls itself in its last line of the log.
         holds_data: it has data that outlive it, and somebody may follow it.
@@ -147,7 +136,7 @@ class Node:
         self.current: Client | None = None
         self.monitors: dict[Client, None] = {}
         self.router: Router | None = None
-        self.serves_at_once: Callable[[list[bytes]], bool] | None = None
+        self.serves_at_once: Callable[[Client, list[bytes]], bool] | None = None
         self.more_gates: list[Callable[[Client, Entry, list[bytes]], None]] = []
         self.bytes_in = self.bytes_out = self.reads = self.writes = 0
         self.slow_seconds = float("inf")
@@ -379,16 +368,10 @@ class Node:
         """Milliseconds since the epoch, on the node's clock."""
         return int(self.environment.unix_time() * 1000)
 
-    def quick_commands(self, client: Client) -> dict[bytes, Entry]:
-        """The commands that a session may run for this client without asking anything first."""
-        if not self.plain or not client.plain:
-            return {}
-        return self._quick if self._takes_writes else self._quick_reads
-
     def refresh(self) -> None:
-        """Work out again whether the node is plain."""
-        self.plain = gates.node_is_plain(self)
-        self._takes_writes = gates.write_gates_are_open(self)
+        """Work out again which commands need no questions."""
+        allowed = self._quick if gates.write_gates_are_open(self) else self._quick_reads
+        self.quick_commands = allowed if gates.node_is_plain(self) else {}
 
     def failed(self, entry: Entry | None, failure: CommandError) -> bytes:
         """The error reply of a command that ran and failed."""

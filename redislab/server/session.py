@@ -2,10 +2,10 @@
 
 This file is the hot path. A chunk from the socket is parsed as a whole, its commands are run one
 after the other, and their replies leave in one write: that is what makes pipelining pay, and a
-request costs two system calls at most. For a client in no special state (`Client.plain`, on a node
-that is `Node.plain`) commands on data (`Node.quick_commands`) skip the questions that `dispatch`
-asks; they cannot change that state, so nothing is asked between them either. Every other request
-goes there.
+request costs two system calls at most. For a client in no special state (`Client.plain`) commands
+on data (`Node.quick_commands`) skip the questions that `dispatch` asks; they cannot change that
+state, so nothing is asked between them either. Every other request goes there. A client without a
+pipeline sends one such command at a time, and that is run without setting up the loop.
 
 Follows `readQueryFromClient` and `processInputBuffer` in `src/networking.c` of Redis 7.0.
 """
@@ -80,6 +80,9 @@ class Session(asyncio.Protocol):
 
     def data_received(self, data: bytes) -> None:
         """What the client has sent, which may be much."""
+        args = self.parser.lone(data)
+        if args is not None and self._run_alone(args, data):
+            return
         if len(data) <= TURN_BYTES:
             self._take(data)
             return
@@ -90,6 +93,41 @@ class Session(asyncio.Protocol):
         if not self.transport.is_closing():
             self.transport.pause_reading()
             self.node.loop.call_soon(self._next_turn, data[cut:])
+
+    def _run_alone(self, args: list[bytes], data: bytes) -> bool:
+        """`_take` and `run` for one command on data; False if it needs them after all."""
+        client, node = self.client, self.node
+        if client is None or not client.plain or self.waiting or self.broken is not None:
+            return False
+        entry, serves = node.quick_commands.get(args[0]), node.serves_at_once
+        if entry is None or not entry.least <= len(args) <= entry.most:
+            return False
+        if serves is not None and not serves(client, args):
+            return False
+        node.bytes_in += len(data)
+        node.reads += 1
+        node.current, client.executing = client, entry
+        client.last_used = node.loop_time()
+        clock, engine = node.clock, node.engine
+        out: list[bytes] = []
+        self.out = out
+        started = clock()
+        try:
+            out.append(entry.handler(client, args))
+        except CommandError as failed:
+            out.append(node.failed(entry, failed))
+        except Exception as bug:
+            out.append(node.crashed(args, bug))
+        seconds = clock() - started
+        entry.times.append(seconds)
+        if seconds >= node.slow_seconds:
+            node.note_slow(client, args, seconds)
+        if engine.propagating and not node.propagation.pass_on(client, data):
+            node.propagate(client, entry, args)
+        if engine.ready:
+            node.blocking.serve_ready()
+        self.flush()
+        return True
 
     def _next_turn(self, data: bytes) -> None:
         """Go on with what was left of a chunk when the turn was over."""
@@ -135,7 +173,7 @@ class Session(asyncio.Protocol):
         out: list[bytes] = []
         self.out = out
         node.current = client
-        quick, propagating = node.quick_commands(client), engine.propagating
+        quick, propagating = node.quick_commands if client.plain else {}, engine.propagating
         serves = node.serves_at_once
         pass_on = node.propagation.pass_on
         # Calls of one command right after the other are counted together.
@@ -148,7 +186,7 @@ class Session(asyncio.Protocol):
             if (
                 entry is not None
                 and entry.least <= len(args) <= entry.most
-                and (serves is None or serves(args))
+                and (serves is None or serves(client, args))
             ):
                 if entry is not counted:
                     if counted is not None:
@@ -185,7 +223,7 @@ class Session(asyncio.Protocol):
                 self.pending += rest
                 break
             # The command may have changed anything: ask again.
-            quick, propagating = node.quick_commands(client), engine.propagating
+            quick, propagating = node.quick_commands if client.plain else {}, engine.propagating
             slow_seconds = node.slow_seconds
             started = clock()
         if counted is not None:

@@ -61,19 +61,6 @@ _BULK_LINES = [b"$%d" % length for length in range(_SHORT_CHUNK)]
 _PIECES = {b"*%d" % count: 2 * count + 2 for count in range(1, 10)}
 
 
-def _short_command(data: bytes) -> list[bytes] | None:
-    """The command that a short chunk is, if it is one, canonical, with no line end in a word."""
-    pieces = data.split(b"\r\n")
-    if _PIECES.get(pieces[0]) != len(pieces) or pieces[-1]:
-        return None
-    words, at = pieces[2::2], 1
-    for word in words:
-        if pieces[at] != _BULK_LINES[len(word)]:
-            return None
-        at += 2
-    return words
-
-
 def has_other_types(data: bytes) -> bool:
     """Whether there may be something else in it that hiredis returns as text or in a list.
 
@@ -151,7 +138,7 @@ class RequestParser:
         if self.restricted:
             return self._feed_slowly(data)
         if not (self._buffer or self._missing):
-            if len(data) <= _SHORT_CHUNK and (command := _short_command(data)):
+            if command := self.lone(data):
                 self.canonical = True
                 return [command]
             return self._feed_fresh(data) if data else []
@@ -159,6 +146,23 @@ class RequestParser:
         commands = _more(begun, self._feed_fresh, data) if data else begun
         self.canonical = False  # whatever the rest was
         return commands
+
+    def lone(self, data: bytes) -> list[bytes] | None:
+        """The command that the next chunk is, if that is plain to see; else it is for `feed`.
+
+        Plain is one short command in the canonical form, with no line end in a word.
+        """
+        if len(data) > _SHORT_CHUNK or self._buffer or self._missing or self.restricted:
+            return None
+        pieces = data.split(b"\r\n")
+        if _PIECES.get(pieces[0]) != len(pieces) or pieces[-1]:
+            return None
+        words, at = pieces[2::2], 1
+        for word in words:
+            if pieces[at] != _BULK_LINES[len(word)]:
+                return None
+            at += 2
+        return words
 
     def _feed_fresh(self, data: bytes) -> list[list[bytes]]:
         """`feed` where no command is under way."""

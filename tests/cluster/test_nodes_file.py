@@ -24,10 +24,10 @@ TAKEN = (
 CORRUPT = "Unrecoverable error: corrupted cluster config file."
 
 
-def running(kind: str, folder: Path):
+def running(kind: str, folder: Path, *options: str):
     """A member of a cluster that has its files in a folder."""
     start = real_server if kind == REAL else our_server
-    return start("--cluster-enabled", "yes", "--dir", str(folder))
+    return start("--cluster-enabled", "yes", "--dir", str(folder), *options)
 
 
 def refused(kind: str, folder: Path) -> str:
@@ -89,3 +89,13 @@ def test_a_damaged_file_is_left_as_it_is(kind: str, tmp_path: Path) -> None:
     (tmp_path / "nodes.conf").write_bytes(text)
     assert CORRUPT in refused(kind, tmp_path)
     assert (tmp_path / "nodes.conf").read_bytes() == text
+
+
+@pytest.mark.parametrize("kind", [OURS, pytest.param(REAL, marks=pytest.mark.redis)])
+def test_an_unknown_variable_is_named_and_passed_over(kind: str, tmp_path: Path) -> None:
+    line = b"%b 127.0.0.1:1@2 myself,master - 0 0 1 connected\n" % NAME
+    (tmp_path / "nodes.conf").write_bytes(line + b"vars Later on currentEpoch 7\n")
+    log = tmp_path / "log"
+    with running(kind, tmp_path, "--logfile", str(log)) as address, Wire(address) as wire:
+        assert b"cluster_current_epoch:7\r\n" in wire.call(b"CLUSTER", b"INFO").text
+    assert "# Skipping unknown cluster config variable 'Later'" in log.read_text()
