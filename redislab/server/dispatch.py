@@ -7,7 +7,7 @@ takes a short cut past it for clients in no special state.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING
 
 from redislab.engine.errors import CommandError, RedirectError, shown, wrong_arity
 from redislab.engine.table import Block
@@ -18,7 +18,6 @@ if TYPE_CHECKING:
     from redislab.engine.table import Reply
     from redislab.server.clients.client import Client
     from redislab.server.commands import Entry
-    from redislab.server.host import Router
 
 _SHOWN_BYTES = 128  # of an unknown command and its arguments, as in Redis
 # They read what the commands they call read (see `scripting/`).
@@ -151,12 +150,11 @@ def _reject(client: Client, refused: CommandError) -> Reply:
 
 def _use_up(client: Client, entry: Entry | None) -> None:
     """What holds for the next request alone, ASKING and CLIENT CACHING, ends with a refused one."""
-    router = cast("Router | None", client.node.router)
+    router = client.node.router
     if router is not None:
         router.note_refused(client, entry)
-    is_client = entry is not None and entry.name.startswith("client|")
-    if client.tracker is not None and client.multi is None and not is_client:
-        client.tracker.caching = False
+    if client.tracker is not None:
+        client.node.tracking.end_caching(client, entry)
 
 
 def _unknown_command(args: list[bytes]) -> str:

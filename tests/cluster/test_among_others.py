@@ -253,12 +253,19 @@ def test_same_replies(scene, nodes):
 def test_a_client_that_reads_from_replicas_is_flagged(nodes):
     def flags(node):
         with Wire(node.address) as wire:
-            for call in ("READONLY", "RESET", "CLIENT NO-EVICT on", "READONLY", "READWRITE"):
+            for call in (
+                "READONLY",
+                "RESET",
+                "CLIENT NO-EVICT on",
+                "READONLY",
+                "READWRITE",
+                "RESET",
+            ):
                 ask(wire, call)
                 yield re.search(r"flags=(\w+)", ask(wire, "CLIENT INFO"))[1]
 
     real, ours = (list(flags(node)) for node in nodes)
-    assert ours == real == ["r", "N", "e", "re", "e"]
+    assert ours == real == ["r", "N", "e", "re", "e", "e"]
 
 
 @pytest.mark.parametrize("server", [real_server, our_server])

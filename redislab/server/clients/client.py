@@ -84,7 +84,7 @@ class Client(Caller):
         self.unix_socket = self.over_tls = False
         self.name = b""
         self.executing: Entry | None = None
-        self.close_after_reply = False
+        self.close_after_reply = self.no_evict = False
         self.blocked: Block | None = None
         self.postponed = False
         self.channels: dict[bytes, None] = {}
@@ -112,7 +112,6 @@ class Client(Caller):
         self.dirty_watch = False
         self.tracker: Tracker | None = None
         self.monitoring = False
-        self.no_evict = False
         self.reply_mode = "on"
         self.refresh()
 

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from asyncio import Transport
 from collections.abc import Callable, Sequence
-from typing import TYPE_CHECKING, cast
+from typing import TYPE_CHECKING
 
 from redislab.engine.errors import CommandError, shown, syntax_error
 from redislab.engine.table import Reply, command
@@ -21,7 +21,6 @@ from redislab.wire.resp import NULL, OK, ONE, ZERO, bulk, integer, verbatim
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
-    from redislab.server.host import Router
 
 __all__ = ["describe", "tracking"]
 
@@ -124,7 +123,7 @@ def describe(client: Client, args: Sequence[bytes] = ()) -> str:
 
 def _flags(client: Client) -> str:
     tracker = client.tracker
-    router = cast("Router | None", client.node.router)
+    router = client.node.router
     marks = (
         ("S", client.is_replica),
         ("M", client.is_master),

@@ -108,12 +108,16 @@ class Tracking:
 
     def after_command(self, client: Client, entry: Entry, args: list[bytes], reply: Reply) -> Reply:
         """The reply of a tracking client's command, and after it the invalidations it caused."""
-        tracker = client.tracker
-        if tracker is not None and client.multi is None and entry.name != "client|caching":
-            tracker.caching = False
+        self.end_caching(client, entry)
         if not self.pending or not isinstance(reply, bytes):
             return reply
         return reply + self._take_pending(client)
+
+    def end_caching(self, client: Client, entry: Entry | None) -> None:
+        """A request is over, and CLIENT CACHING with it, unless it was any CLIENT or is queued."""
+        is_client = entry is not None and entry.name.startswith("client|")
+        if client.tracker is not None and client.multi is None and not is_client:
+            client.tracker.caching = False
 
     def tell_pending(self, client: Client) -> None:
         """Tell a client at once what was to wait for a reply."""
