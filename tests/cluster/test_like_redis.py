@@ -95,3 +95,18 @@ def test_a_replica_that_has_never_reached_its_master_does_not_stand(world):
 
         now = lab.wait_until(lambda now: has_given_up(now) or now.owner(SLOT), 90, every=1)
         assert not now.owner(SLOT)
+
+
+def test_masters_that_cannot_hear_each_other_take_a_slot_in_the_same_epoch(world):
+    rivals = ("redis-1", "redis-2")
+    with ClusterLab(world=world, replicas=0) as lab:
+        slot = 16383  # of redis-3, whose epoch is the greatest
+        lab.partition(*[[name] for name in lab.nodes])
+        for name in rivals:
+            lab.tell(name, "SETSLOT", slot, "IMPORTING", lab.id_of("redis-3"))
+            lab.tell(name, "SETSLOT", slot, "NODE", lab.id_of(name))
+        own = [each.self_sight for each in lab.ask().members[:2]]
+        assert [(each.epoch, each.count) for each in own] == [(4, 5462), (4, 5463)]
+        lab.heal()
+        now = lab.wait_until(lambda now: now.settled, 60)
+        assert now.owner(slot) == min(rivals, key=lab.id_of)
