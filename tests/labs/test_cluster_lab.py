@@ -205,7 +205,7 @@ def test_the_asyncio_client_does_not_leave_the_simulation(monkeypatch):
         with pytest.raises(RedisClusterException, match="only within"):
             asyncio.run(client.get("b"))
         for at in ("client", "elsewhere"):
-            with pytest.raises(RuntimeError, match="only within"):
+            with pytest.raises(redis.ConnectionError, match="only within"):
                 asyncio.run(lab.async_client("redis-1", at=at).get("b"))
 
         async def count():
