@@ -54,8 +54,7 @@ class Cron:
     def _run(self) -> None:
         host = self.membership.host
         host.call_later(period_s(host.config.hz), self._run)
-        # Beside a busy script Redis reads the bus and answers pings, but no timer goes off.
-        if host.asleep or host.cron.paused or host.scripts.slow.client is not None:
+        if host.asleep or host.is_busy or host.cron.paused:
             return
         self._looks += 1
         look(self.membership, ping_somebody=self._looks % LOOKS_A_PING == 0)

@@ -12,7 +12,6 @@ from redislab.server.host import Host
 if TYPE_CHECKING:
     from redislab.server.configuration.config import Config
     from redislab.server.cron import Cron
-    from redislab.server.scripting.scripts import Scripts
     from redislab.server.tls import Tls
 
 
@@ -35,8 +34,8 @@ class ClusterHost(Host, Protocol):
         ...
 
     @property
-    def scripts(self) -> Scripts:
-        """Its scripts, one of which may keep it busy."""
+    def is_busy(self) -> bool:
+        """Whether it loads data or runs a slow script: it answers pings, but no timer goes off."""
         ...
 
     @property

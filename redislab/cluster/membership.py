@@ -70,6 +70,9 @@ class Membership:
     def _do_wanted(self) -> None:
         cluster = self.cluster
         todo, cluster.todo = cluster.todo, 0
+        if self.host.is_busy:
+            # No node is promoted with half of its data. The next look goes on with that.
+            todo &= ~(Todo.HANDOVER | Todo.FAILOVER)
         if todo & Todo.HANDOVER:
             if cluster.myself.is_replica:
                 handover.go_on(self)

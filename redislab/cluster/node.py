@@ -246,6 +246,12 @@ class ClusterNode(Node):
 
     # -- what the membership asks (`ClusterHost`) ------------------------------------------------
 
+    @property
+    def is_busy(self) -> bool:
+        """Whether it loads data or runs a slow script."""
+        is_loading = bool(self.replication.replicaside.loading) or self.persistence.loading.running
+        return is_loading or self.scripts.slow.client is not None
+
     def stream_offset(self) -> int:
         """How far it is in the replication stream, in bytes; 0 while it is sent all data anew."""
         side = self.replication.replicaside

@@ -110,3 +110,29 @@ def test_masters_that_cannot_hear_each_other_take_a_slot_in_the_same_epoch(world
         lab.heal()
         now = lab.wait_until(lambda now: now.settled, 60)
         assert now.owner(slot) == min(rivals, key=lab.id_of)
+
+
+def test_a_replica_whose_master_dies_while_it_loads_is_elected_with_all_data(world):
+    config = {
+        "enable-debug-command": "yes",
+        "key-load-delay": 5000,  # microseconds, so that loading outlasts an election
+        "loading-process-events-interval-bytes": 1024,
+    }
+    keys = {f"{KEY}:{number}": "x" * 30 for number in range(1000)}
+    with ClusterLab(world=world, node_timeout_ms=1000, config=config) as lab:
+        master = lab.client("redis-1")
+
+        def loads():
+            return lab.log("redis-4").count("Loading DB in memory")
+
+        before = loads()
+        at_once = master.pipeline()  # so that the keys come with a full sync, and in no other way
+        at_once.execute_command("DEBUG", "CHANGE-REPL-ID")
+        at_once.client_kill_filter(_type="replica").mset(keys).execute()
+        while loads() == before:
+            lab.run_for(0.02)
+        lab.kill("redis-1")
+        lab.wait_until(lambda now: now.owner(SLOT) == "redis-4", 90)
+        assert lab.client("redis-4").dbsize() == len(keys)
+        log = lab.log("redis-4")
+        assert log.rindex("Finished with success") < log.index("Start of election")

@@ -68,7 +68,7 @@ class MasterLink(asyncio.Protocol):
         self._line = bytearray()
         self._held = bytearray()
         self._dialing: asyncio.Task[None] | None = None
-        self._closed = self._asked = self._paused = self._greets_later = False
+        self._closed = self._asked = self._paused = self._greets_later = self._has_ended = False
 
     # -- the connection --------------------------------------------------------------------------
 
@@ -128,6 +128,10 @@ class MasterLink(asyncio.Protocol):
         """The link is gone, by whatever cause."""
         if self._closed:
             return
+        if self.side.loading_task is not None or (self._held and self.node.asleep):
+            # What has come may be the last copy. Redis finds the end only behind it.
+            self._has_ended = True
+            return
         log, ending = self.node.log, Ending.LOST
         if self.step in HANDSHAKE:
             reason = os.strerror(exc.errno or 0) if isinstance(exc, OSError) else "connection lost"
@@ -167,7 +171,7 @@ class MasterLink(asyncio.Protocol):
 
     def write(self, data: bytes) -> None:
         """Send bytes to the master as they are."""
-        if self.transport is not None and not self._closed:
+        if self.transport is not None and not self.transport.is_closing():
             self.transport.write(data)
 
     # -- what comes ------------------------------------------------------------------------------
@@ -195,6 +199,8 @@ class MasterLink(asyncio.Protocol):
             self._take(held)
         if self.payload is None or self.side.loading_task is None:
             self.pause(paused=False)
+        if self._has_ended:
+            self.connection_lost(None)
 
     def go_on(self, data: bytes) -> None:
         """Read on after the data set; these bytes of the stream came with its end."""
@@ -351,7 +357,7 @@ class MasterLink(asyncio.Protocol):
 
     def pause(self, *, paused: bool) -> None:
         """Read nothing, or go on; the kernel keeps what comes."""
-        if self.transport is None or self._closed or paused == self._paused:
+        if self.transport is None or self.transport.is_closing() or paused == self._paused:
             return
         self._paused = paused
         if paused:

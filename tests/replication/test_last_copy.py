@@ -1,0 +1,58 @@
+"""What has reached a replica is not lost with its master, even if it was not looked at yet."""
+
+import pytest
+import redis
+
+from redislab import ReplicationLab
+
+pytestmark = pytest.mark.parametrize(
+    "world", ["sim", "live", pytest.param("redis", marks=pytest.mark.redis)]
+)
+
+CONFIG = {
+    "enable-debug-command": "yes",
+    "loading-process-events-interval-bytes": 1024,
+    "repl-ping-replica-period": 3600,
+}
+KEYS = {f"key:{number}": "x" * 30 for number in range(500)}
+
+
+def has(lab, replica, keys):
+    try:
+        return lab.client(replica).dbsize() == keys
+    except (redis.BusyLoadingError, redis.TimeoutError):
+        return False
+
+
+def test_a_data_set_is_loaded_to_its_end(world):
+    with ReplicationLab(world, replicas=1, config=CONFIG) as lab:
+        master, (replica,) = lab.master, lab.replicas
+
+        def loads():
+            return lab.log(replica).count("Loading DB in memory")
+
+        lab.promote(replica)
+        lab.client(master).mset(KEYS)
+        lab.client(replica).config_set("key-load-delay", 6000)  # microseconds
+        before = loads()
+        lab.follow(replica, master)
+        while loads() == before:
+            lab.run_for(0.02)
+        lab.kill(master)
+        lab.wait_until(lambda _: has(lab, replica, len(KEYS)), 30)
+        lab.wait_until(lambda now: not now.linked, 30)
+
+
+def test_a_replica_that_slept_applies_what_came_meanwhile(world):
+    with ReplicationLab(world, replicas=1, config=CONFIG) as lab:
+        master, (replica,) = lab.master, lab.replicas
+        writer = lab.client(master)
+        writer.set("first", 1)
+        lab.wait_until(lambda _: has(lab, replica, 1), 30)
+        sleeper = lab.client(replica).connection_pool.get_connection()
+        sleeper.send_command("DEBUG", "SLEEP", 2)
+        lab.run_for(0.1)
+        writer.set("second", 2)
+        writer.wait(1, 100)
+        lab.kill(master)
+        lab.wait_until(lambda _: has(lab, replica, 2), 30)
