@@ -66,7 +66,7 @@ class Kind:
     @property
     def can(self) -> tuple[Do, ...]:
         """All that can be done to it."""
-        return (*FAULTS, "partition", "host", "look", "ask", *self.own)
+        return (*FAULTS, "partition", "host", "look", "ask", *self.own, "cli")
 
     @property
     def made_by(self) -> Any:
@@ -142,7 +142,7 @@ SINGLE = Kind(
     "redislab.labs.single",
     "SingleLab",
     lambda given: _ports(given, 1),
-    own=("say", "cli"),
+    own=("say",),
     bounds={"port": (0, 65_535)},
     named_by_port=True,
 )
@@ -151,7 +151,7 @@ REPLICATION = Kind(
     "redislab.labs.replication",
     "ReplicationLab",
     lambda given: _ports(given, given["replicas"] + 1),
-    own=("say", "cli", "write_for", "promote", "follow", "add_replica"),
+    own=("say", "write_for", "promote", "follow", "add_replica"),
     bounds={"replicas": (0, NODES_MAX)},
     named_by_port=True,
 )

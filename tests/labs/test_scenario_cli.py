@@ -1,0 +1,15 @@
+"""Every lab writes down what `cli` sends, so every lab must read that from a scenario."""
+
+import pytest
+
+from redislab import ClusterLab, ReplicationLab, RingLab, SentinelLab, StackLab
+
+
+@pytest.mark.parametrize("kind", [ReplicationLab, SentinelLab, ClusterLab, RingLab, StackLab])
+def test_a_saved_run_sends_its_commands_again(kind):
+    with kind() as lab:
+        node = next(iter(lab.nodes))
+        lab.cli("CONFIG SET maxclients 77", node)
+        saved = lab.scenario().to_json()
+    with kind.from_scenario(saved) as again:
+        assert "77" in again.cli("CONFIG GET maxclients", node)
