@@ -9,15 +9,16 @@ import redis
 import redis.asyncio
 
 from redislab.cluster.slots import ALL, key_slot
+from redislab.labs import clusterplans as plans
 from redislab.labs.arguments import WorldName, WorldOptions, warn
 from redislab.labs.base import Named
 from redislab.labs.clusterevents import event_in
-from redislab.labs.clusterplans import THRESHOLD_PERCENT, check_agreed, rebalance_plan, reshard_plan
 from redislab.labs.clusterstate import ClusterSnapshot, Member, Sight, read_sights
 from redislab.labs.clusterwriter import ClusterWriter, reigns_over
 from redislab.labs.failover import FailoverLab
 from redislab.labs.network import Which, is_real
 from redislab.labs.scenarios.kinds import CLUSTER
+from redislab.labs.scenarios.reading import number
 from redislab.labs.slotclient import Address, SlotClient
 from redislab.labs.snapshot import NodeSnapshot
 from redislab.worlds.base import CLIENT, OBSERVER, Event, NodeHandle, NodeSpec
@@ -122,11 +123,12 @@ class ClusterLab(FailoverLab[ClusterWriter]):
 
         Raises:
             LookupError: No node that answers serves it.
+            ValueError: There is no slot with that number.
         """
-        if isinstance(key, int):
-            slot = key
+        if isinstance(key, str | bytes | bytearray | memoryview):
+            slot = key_slot(key.encode() if isinstance(key, str) else bytes(key))
         else:
-            slot = key_slot(key.encode() if isinstance(key, str) else key)
+            slot = plans.slot_number(key)
         name = self.ask().owner(slot)
         if not name:
             raise LookupError(f"no node that answers serves slot {slot}")
@@ -162,19 +164,23 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             timeout: Seconds that the keys of one MIGRATE may take. Large keys take long.
 
         Raises:
-            ValueError: The source does not have that many slots, the masters disagree about the
-                owner of one, or one is on its way to a third node.
+            ValueError: An end is not a master that answers, the source does not have these slots,
+                the masters disagree about the owner of one, or one is on its way to a third node.
             redis.RedisError: A node refuses, or does not answer. The slots moved so far stay moved.
         """
         to, origin = self.find(target).name, None if source is None else self.find(source).name
-        wanted = slots if isinstance(slots, int) else list(slots)
+        wanted = plans.slots_wanted(slots)
+        number(timeout, "timeout")
         more = {} if timeout == MOVE_SECONDS else {"timeout": timeout}
         with self.done("reshard", to, slots=wanted, source=origin, **more):
             now = self.ask()
+            plans.check_master(now, to, "take slots")
+            if origin is not None:
+                plans.check_master(now, origin, "give slots")
             owned = now.claims()
             others = [name for name in owned if name != to]
-            plan = reshard_plan(wanted, to, origin, owned)
-            check_agreed(now, plan, to)
+            plan = plans.reshard_plan(wanted, to, origin, owned)
+            plans.check_agreed(now, plan, to)
             for slot, owner in plan:
                 self._move(slot, owner, to, others, timeout)
 
@@ -183,7 +189,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         weights: Mapping[Any, float] | None = None,
         *,
         use_empty_masters: bool = False,
-        threshold: float = THRESHOLD_PERCENT,
+        threshold: float = plans.THRESHOLD_PERCENT,
     ) -> list[tuple[str, str, int]]:
         """Give every master its share of the slots, as `redis-cli --cluster rebalance` does.
 
@@ -200,13 +206,15 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             ValueError: A weight makes no sense, or a master does not answer.
             redis.RedisError: As for `reshard`.
         """
+        if not isinstance(weights, Mapping | None):
+            raise TypeError(f"weights go by master, such as {{'redis-1': 2}}, not {weights!r}")
         counts = {
             own.name: own.count
             for each in self.ask().members
             if (own := each.self_sight) and (own.slots or (use_empty_masters and not own.master))
         }
         named = {self.find(node).name: weight for node, weight in (weights or {}).items()}
-        moves = rebalance_plan(counts, named, threshold)
+        moves = plans.rebalance_plan(counts, named, threshold)
         for source, target, slots in moves:
             self.reshard(target, slots, source)
         return moves
@@ -235,7 +243,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
     def add_master(self, *, real: bool | None = None) -> NodeHandle:
         """Add a master, as `redis-cli --cluster add-node` does. `reshard` gives it slots."""
         with self.done("add_master"):
-            handle = self._join(real=real)
+            handle = self._join(self.ask(), real=real)
             self._until_it_serves(handle.name)
         return handle
 
@@ -243,7 +251,9 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         """Add a replica, as `redis-cli --cluster add-node --cluster-slave` does."""
         name = self.find(master).name
         with self.done("add_replica", name):
-            handle = self._join(real=real)
+            now = self.ask()
+            plans.check_master(now, name, "get a replica")
+            handle = self._join(now, real=real)
             self.tell(handle, "REPLICATE", self.id_of(name))
             self._until_settled()
         return handle
@@ -251,26 +261,29 @@ class ClusterLab(FailoverLab[ClusterWriter]):
     def remove(self, node: Named) -> None:
         """Remove a node, as `redis-cli --cluster del-node` does, and stop it.
 
-        Its replicas go to the master that has the fewest.
+        Its replicas go to the master that has the fewest. A node that is down is only forgotten.
 
         Raises:
-            ValueError: The node serves slots. Move them away first.
+            ValueError: The node still has slots, or has been removed already.
         """
         name = self.find(node).name
         with self.done("remove", name):
-            if name in self.ask().claims():
-                raise ValueError(f"{name} serves slots: move them away first, with reshard")
+            before = self.ask()
+            plans.check_removable(before, name)
             gone = self.id_of(name)
             for replica in self.replicas_of(name):
                 now = self.ask()
                 followed = [own.master for each in now.members if (own := each.self_sight)]
                 neediest = min(now.claims(), key=followed.count)
                 self.tell(replica, "REPLICATE", self.id_of(neediest))
-            for each in self.nodes.values():
-                if each.name != name and self._world.state(each.name) == "running":
-                    self.tell(each, "FORGET", gone)
-            self.tell(name, "RESET")
-            super().kill(name)
+            knowing = [each.node.name for each in before.members if name in each.sights]
+            for other in knowing:
+                if other != name:
+                    self.tell(other, "FORGET", gone)
+            if name in knowing:
+                self.tell(name, "RESET")
+            if self._world.state(name) in {"running", "paused"}:
+                super().kill(name)
 
     def failover(self, replica: Named, how: str = "") -> None:
         """Let a replica take its master's place, as `CLUSTER FAILOVER` does. No write is lost.
@@ -280,11 +293,20 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             how: "force" if the master is down, "takeover" if most masters are down.
 
         Raises:
+            ValueError: `how` is another word.
             redis.ResponseError: The node is not a replica, or its master is down.
+            redis.ConnectionError: The replica is down.
         """
         name = self.find(replica).name
+        if how and str(how).lower() not in {"force", "takeover"}:
+            raise ValueError(f"how is 'force' or 'takeover', or left out, not {how!r}")
         with self.doing("failover", name, options={"how": how} if how else {}):
-            self.tell(name, "FAILOVER", *([how] if how else []))
+            try:
+                self.tell(name, "FAILOVER", *([how] if how else []))
+            except redis.RedisError as refusal:
+                if advice := plans.failover_advice(name, self._world.state(name), str(refusal)):
+                    raise type(refusal)(advice) from refusal
+                raise
 
     # -- clients ---------------------------------------------------------------------------------
 
@@ -410,6 +432,8 @@ class ClusterLab(FailoverLab[ClusterWriter]):
     def tell(self, node: Named, *words: Any) -> Any:
         """Send a CLUSTER command to a node, such as `lab.tell("redis-1", "MYID")`.
 
+        A scenario does not record it. For a change that a fork should have too, use `cli`.
+
         Returns:
             The reply, as redis-py returns it.
 
@@ -471,8 +495,8 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             self.tell(name, "REPLICATE", self.id_of(names[place % masters]))
         self._until_settled()
 
-    def _join(self, *, real: bool | None) -> NodeHandle:
-        friend = self.nodes[next(iter(self.ask().claims()))]
+    def _join(self, now: ClusterSnapshot, *, real: bool | None) -> NodeHandle:
+        friend = self.nodes[plans.friend_for_newcomer(now)]
         handle = self._add(real=real)
         self.tell(handle, "MEET", friend.host, friend.port)
         self._until_known()

@@ -1,15 +1,17 @@
 """Which slots move, and between whom: the plans of `reshard` and `rebalance`, without a cluster.
 
-They follow `redis-cli --cluster` (`src/redis-cli.c` of Redis 7.0).
+They follow `redis-cli --cluster` (`src/redis-cli.c` of Redis 7.0). The checks at the end refuse a
+change that cannot work before any of it is done, and say what would work.
 """
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from itertools import cycle, islice
+from numbers import Integral
 
 from redislab.cluster.slots import lowest, numbers
-from redislab.labs.clusterstate import ClusterSnapshot
+from redislab.labs.clusterstate import ClusterSnapshot, Sight
 from redislab.labs.scenarios.reading import number
 from redislab.wire.bus import SLOTS
 
@@ -82,17 +84,25 @@ def reshard_plan(
     Raises:
         ValueError: they do not have these, or not so many.
     """
+    if source == target:
+        raise ValueError(f"{target} is both source and target: name another source, or none")
     givers = {name: some for name, some in owned.items() if name != target}
     if source is not None:
         givers = {source: givers.get(source, 0)}
     owners = {slot: name for name, some in givers.items() for slot in numbers(some)}
     if not isinstance(slots, int):
-        missing = [slot for slot in slots if slot not in owners]
-        if missing:
-            raise ValueError(f"{' and '.join(givers) or 'nobody else'} do not serve {missing[0]}")
+        for slot in slots:
+            if slot not in owners:
+                raise ValueError(_why_not(slot, target, source, owned))
         return [(slot, owners[slot]) for slot in dict.fromkeys(slots)]
     if not 0 < slots <= len(owners):
-        raise ValueError(f"there are {len(owners):,} slots to take, not {slots:,}")
+        if not owners:
+            who = f"{source} has no slots" if source else f"no master but {target} has slots"
+            raise ValueError(f"{who} to give")
+        raise ValueError(
+            f"you can move 1 to {len(owners):,} slots, not {slots:,}; to move certain slots, give a"
+            " list of their numbers"
+        )
     found: list[tuple[int, str]] = []
     left, rest = slots, len(owners)
     for name, some in givers.items():
@@ -126,3 +136,96 @@ def check_agreed(now: ClusterSnapshot, plan: list[tuple[int, str]], target: str)
                     f"{each.node.name} does not agree that {source} owns slot {lowest(disputed)}:"
                     " wait until the cluster has settled"
                 )
+
+
+def slot_number(told: object) -> int:
+    """The number of a slot, checked; raises ValueError for what is none."""
+    if isinstance(told, bool) or not isinstance(told, Integral) or not 0 <= int(told) < SLOTS:
+        raise ValueError(f"a slot is a whole number from 0 to {SLOTS - 1}, not {told!r}")
+    return int(told)
+
+
+def slots_wanted(told: object) -> int | list[int]:
+    """How many slots, or which; raises TypeError or ValueError for anything else."""
+    if isinstance(told, Integral):
+        return int(told)
+    if isinstance(told, str | bytes) or not isinstance(told, Iterable):
+        raise TypeError(
+            f"slots is how many to move, such as 100, or which, such as [7, 8], not {told!r}"
+        )
+    return [slot_number(each) for each in told]
+
+
+def check_master(now: ClusterSnapshot, name: str, deed: str) -> None:
+    """Raises ValueError unless a node is a master that answers; `deed` is what it should do."""
+    own = _own_sight(now, name)
+    if own is None:
+        raise ValueError(
+            f"{name} does not answer, so it cannot {deed}: bring it back with restart, resume or"
+            " heal, or name another master"
+        )
+    if own.master:
+        raise ValueError(f"{name} is a replica, so it cannot {deed}: name its master, {own.master}")
+
+
+def check_removable(now: ClusterSnapshot, name: str) -> None:
+    """Raises ValueError if a node serves slots, or is no part of the cluster."""
+    if name in now.claims():
+        raise ValueError(f"{name} serves slots: move them away first, with reshard")
+    seen = _seen_by_others(now, name)
+    if not seen:
+        raise ValueError(f"no other node knows {name}: it has been removed, or was never added")
+    if _own_sight(now, name) is None and any(sight.slots for sight in seen):
+        raise ValueError(
+            f"{name} does not answer, and still has slots: wait until a replica has taken them"
+            " over, or bring it back and reshard"
+        )
+
+
+def friend_for_newcomer(now: ClusterSnapshot) -> str:
+    """The master to which a new node is introduced.
+
+    Raises:
+        ValueError: there is none, or a node runs that the newcomer would never get to know.
+    """
+    friend = next(iter(now.claims()), None)
+    if friend is None:
+        raise ValueError(
+            "no node that answers serves slots, so there is no cluster to join: bring a master"
+            " back, or make the lab with ready=True"
+        )
+    for each in now.members:
+        name = each.node.name
+        if name != friend and list(each.sights) == [name] and not _seen_by_others(now, name):
+            raise ValueError(
+                f"{name} runs outside the cluster: kill it, or introduce it with CLUSTER MEET"
+            )
+    return friend
+
+
+def failover_advice(name: str, state: str, refusal: str) -> str:
+    """Why CLUSTER FAILOVER failed at a node, and what would work; "" if there is no advice."""
+    if state != "running":
+        return f"{name} does not run: bring it back with restart or resume"
+    if "to a replica" in refusal:
+        return f"{refusal}: {name} is a master; name one of lab.replicas_of({name!r})"
+    return f"{refusal} (in the lab: how='force')" if "FORCE" in refusal else ""
+
+
+def _own_sight(now: ClusterSnapshot, name: str) -> Sight | None:
+    return next(each.self_sight for each in now.members if each.node.name == name)
+
+
+def _seen_by_others(now: ClusterSnapshot, name: str) -> list[Sight]:
+    others = [each.sights for each in now.members if each.node.name != name]
+    return [sights[name] for sights in others if name in sights]
+
+
+def _why_not(slot: int, target: str, source: str | None, owned: Mapping[str, int]) -> str:
+    """Why a slot cannot move, in words."""
+    owner = next((name for name, some in owned.items() if some >> slot & 1), None)
+    if owner is None:
+        return f"no node that answers serves slot {slot}: wait for a failover, or bring it back"
+    if owner == target:
+        return f"{target} has slot {slot} already: leave it out, or name another target"
+    return f"slot {slot} belongs to {owner}, not to {source}: name that source, or none"

@@ -187,6 +187,9 @@ class Scenario:
                     do(one, lab)
                 except (redis.RedisError, OSError):
                     continue
+                except ValueError:
+                    if not action.refused:  # else the lab refuses what a node refused then
+                        raise
         run_until(max(ends, lab.now))
         lab.horizon = math.inf
 
