@@ -103,7 +103,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
     def __init__(self, lab: ClusterLab) -> None:
         super().__init__(lab)
         self._nodes: dict[str, ClusterNodeState] = {}
-        self._lost = 0
+        self._lost: int | None = None  # until somebody looks
         self.recorder = Recorder(
             "cluster",
             "A cluster: who serves which slots",
@@ -134,6 +134,7 @@ class ClusterWatch(WriterWatch[ClusterLab]):
         """Know again what nodes have said that do not answer now, from the last frame."""
         told: Any = state
         self._nodes = {each["name"]: ClusterNodeState(**each) for each in told["nodes"]}
+        self._lost = told["client"]["lost"] if told["client"] else None
 
     def _client(self) -> Json:
         """What the first client that writes believes, and what became of all writes."""
@@ -212,9 +213,10 @@ def _cluster_fallback(recording: Recording) -> str:
     client = state["client"]
     said = ""
     if isinstance(client, dict):
+        lost = "" if client["lost"] is None else f", {cell_text(client['lost'])} found lost"
         said = (
             f"<p>Writes: {cell_text(client['acknowledged'])} acknowledged,"
-            f" {cell_text(client['failed'])} failed, {cell_text(client['lost'])} found lost."
+            f" {cell_text(client['failed'])} failed{lost}."
             f" Told MOVED {cell_text(client['moved'])} times.</p>"
         )
     head = ("node", "state", "role", "follows", "slots", "epoch", "keys")

@@ -1,11 +1,20 @@
 """The view of a cluster: the map of slots, who is down, and what a client believes."""
 
+import json
+import shutil
+
 import pytest
 
 from redislab import ClusterLab
 from redislab.labs.clusterstate import in_shares, read_sights
 from redislab.views import slot_migration
 from redislab.views.fallback import fallback_html
+from redislab.views.static import page_html
+from tests.tidy.tree import ROOT
+
+in_browser = pytest.mark.skipif(
+    not (shutil.which("chromium") and shutil.which("chromedriver")), reason="needs chromium"
+)
 
 
 @pytest.fixture(scope="module")
@@ -19,7 +28,8 @@ def run():
         watch.kill("redis-1")
         watch.run_for(4)
         watch.reshard("redis-2", 300)
-        yield {"recording": view.recording, "lost": watch.find_lost(), "lab": lab}
+        lost = watch.find_lost()
+        yield {"recording": view.recording, "lost": lost, "lab": lab}
 
 
 def node(frame, name):
@@ -99,3 +109,57 @@ def test_the_picture_of_a_move_has_the_ways_of_one_end():
     ]
     with pytest.raises(ValueError, match="'source' and 'target', not 'old'"):
         slot_migration("old")
+
+
+def test_no_write_is_called_safe_before_somebody_has_looked():
+    with ClusterLab(replicas=0) as lab:
+        view = lab.view()
+        view.watch.start_writer()
+        view.watch.run_for(0.5)
+        assert "found lost" not in fallback_html(view.recording)
+        view.watch.find_lost()
+        assert "0 found lost" in fallback_html(view.recording)
+
+
+def words_at_the_end(show, view):
+    """The texts of the picture on a phone, and the sentence under it."""
+    view.open_at(view.recording.frames[-1].time)
+    driver = show(page_html(view.recording), width=340)
+    texts = [each.text for each in driver.find_elements("css selector", ".rl-stage svg text")]
+    assert not any("…" in text for text in texts)
+    return texts, driver.find_element("css selector", ".rl-explain").text
+
+
+@in_browser
+def test_the_picture_names_who_suspects_whom(show):
+    with ClusterLab(masters=2, replicas=0, node_timeout_ms=1000) as lab:
+        view = lab.view()
+        view.watch.start_writer()
+        view.watch.kill("redis-1")
+        view.watch.run_for(3)
+        texts, sentence = words_at_the_end(show, view)
+    assert sentence == "redis-2 suspects redis-1 (PFAIL)."
+    assert {"PFAIL at 1 node", "says: cluster down"} <= set(texts)
+    assert "up to date" not in texts
+
+
+@in_browser
+def test_a_shard_stays_in_its_place_through_a_failover(show):
+    with ClusterLab() as lab:
+        view = lab.view()
+        view.watch.failover("redis-4")
+        view.watch.run_for(2)
+        texts, _ = words_at_the_end(show, view)
+    assert [text for text in texts if text.startswith("follows")] == [
+        "follows redis-4",
+        "follows redis-2",
+        "follows redis-3",
+    ]
+
+
+def test_the_cluster_that_opens_lesson_4_1_can_be_taken_over():
+    notebook = json.loads((ROOT / "notebooks/04-cluster/build-a-cluster.ipynb").read_text())
+    names = {"seed": 1}
+    exec("".join(notebook["cells"][2]["source"]), names)
+    with ClusterLab.from_scenario(names["view"].recording.meta["scenario"]) as again:
+        assert [node.name for node in again.masters] == ["redis-1", "redis-2", "redis-3"]

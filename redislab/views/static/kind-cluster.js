@@ -4,6 +4,7 @@
 // state: {nodes: [{name, state, role, master, slots, epoch, keys, ok, suspected_by, failed_by,
 // on_their_way}], shares: [[first, last, name]], client: {table: as shares, acknowledged, failed, lost,
 // moved, asked} or null, cuts: [[from, to]], delays: [[a, b, seconds]], moving: [[slot, from, to]]}.
+// `lost` is null until somebody has looked for lost writes.
 
 const SLOTS = 16384;
 const BAR = 26; // px, the height of a map
@@ -37,11 +38,16 @@ export default function create({ svg, fit, scene, network }) {
   }
 
   function opinion(node) {
-    if (node.failed_by.length) return [`FAIL, say ${node.failed_by.length}`, "red"];
-    const doubts = node.suspected_by;
-    if (doubts.length) return [doubts.length === 1 ? `PFAIL, says ${doubts[0]}` : `PFAIL, say ${doubts.length}`, "amber"];
-    return node.state === "running" && !node.ok ? ["cluster is down, it says", "red"] : null;
+    if (node.failed_by.length) return [`FAIL at ${plural(node.failed_by.length, "node")}`, "red"];
+    if (node.suspected_by.length) return [`PFAIL at ${plural(node.suspected_by.length, "node")}`, "amber"];
+    return node.state === "running" && !node.ok ? ["says: cluster down", "red"] : null;
   }
+
+  // Who suspects whom, by name: a box has room only for how many do.
+  const suspicions = (nodes) => nodes.flatMap(({ name, suspected_by: doubt, failed_by: know }) => [
+    doubt.length && `${doubt.join(", ")} ${doubt.length === 1 ? "suspects" : "suspect"} ${name} (PFAIL).`,
+    know.length && `${know.join(", ")} ${know.length === 1 ? "says" : "say"} that ${name} has failed (FAIL).`,
+  ]).filter(Boolean);
 
   function map(shares, y, width, tone, truth) {
     const px = (slot) => (slot / SLOTS) * width;
@@ -75,8 +81,10 @@ export default function create({ svg, fit, scene, network }) {
     style: "fill: var(--rl-ink); stroke: var(--rl-surface); stroke-width: 1.5",
   }, svg("title", {}, route(move))));
 
-  // Where a table of slots says another name than the truth does.
-  function stale(table, truth) {
+  // Where a table of slots says another name than the truth does, or a name where nobody serves.
+  function stale(table, served) {
+    const gaps = [...served, [SLOTS]].map(([first], at) => [at ? served[at - 1][1] + 1 : 0, first - 1, ""]);
+    const truth = [...served, ...gaps];
     const found = [];
     for (const [first, last, name] of table) {
       for (const [begin, end, owner] of truth) {
@@ -88,6 +96,14 @@ export default function create({ svg, fit, scene, network }) {
   }
 
   const staleCount = (table, truth) => stale(table, truth).reduce((sum, [from, to]) => sum + to - from + 1, 0);
+
+  // A client that finds a master dead drops it from its table, and knows no owner until it hears of one.
+  function verdict(table, truth) {
+    const old = staleCount(table, truth);
+    const unknown = table.reduce((rest, [first, last]) => rest - (last - first + 1), SLOTS);
+    if (old) return [`${plural(old, "slot")} out of date`, "red"];
+    return unknown ? [`${plural(unknown, "slot")} unknown`, "red"] : ["up to date", "muted"];
+  }
 
   function box(node, x, y, width, tone, pick) {
     const [word, shade] = stateOf(node);
@@ -108,18 +124,21 @@ export default function create({ svg, fit, scene, network }) {
       svg("text", { x: x + 24, y: y + 22, style: "font-weight: 600" }, node.name),
       svg("text", { x: x + width - 10, y: y + 22, "text-anchor": "end", style: `fill: ${color(shade)}` }, word),
       ...lines.map(([text, own], at) => svg("text", {
-        x: x + 12, y: y + 40 + 14 * at, opacity: alive ? 1 : 0.6, style: `fill: ${color(own ?? "ink")}; font-size: 11.5px`,
+        x: x + 12, y: y + 40 + 14 * at, opacity: alive || text === thought?.[0] ? 1 : 0.6, style: `fill: ${color(own ?? "ink")}; font-size: 11.5px`,
       }, fit(text, width - 20, 5.7))),
     );
   }
 
   // Masters beside each other, their replicas under them; who follows nobody in sight has a column too.
+  // A column stays in its place when master and replica change roles.
   function columns(nodes) {
     const heads = nodes.filter((node) => node.role !== "replica" || !nodes.some((other) => other.name === node.master && other.role !== "replica"));
-    return heads.map((head) => [head, ...nodes.filter((node) => !heads.includes(node) && node.role === "replica" && node.master === head.name)]);
+    const place = (column) => Math.min(...column.map((node) => nodes.indexOf(node)));
+    return heads.map((head) => [head, ...nodes.filter((node) => !heads.includes(node) && node.role === "replica" && node.master === head.name)])
+      .sort((one, other) => place(one) - place(other));
   }
 
-  const writes = (client) => `${exact(client.acknowledged)} acknowledged, ${exact(client.failed)} failed, ${exact(client.lost)} found lost`;
+  const writes = (client) => `${exact(client.acknowledged)} acknowledged, ${exact(client.failed)} failed${client.lost === null ? "" : `, ${exact(client.lost)} found lost`}`;
 
   function words(state) {
     const shares = state.shares.map(([first, last, name]) => `${name} serves ${first} to ${last}`);
@@ -146,10 +165,10 @@ export default function create({ svg, fit, scene, network }) {
             svg("text", { x: width / 2, y, "text-anchor": "middle", style: "font-size: 11.5px" }, `▼ ${told}`));
         }
         if (client) {
-          const old = staleCount(client.table, shares);
+          const [said, shade] = verdict(client.table, shares);
           y += 20;
           parts.push(svg("text", { x: 0, y, style: "font-weight: 600" }, "What the client believes"),
-            svg("text", { x: width, y, "text-anchor": "end", style: `fill: ${color(old ? "red" : "muted")}; font-size: 11.5px` }, old ? `${plural(old, "slot")} out of date` : "up to date"));
+            svg("text", { x: width, y, "text-anchor": "end", style: `fill: ${color(shade)}; font-size: 11.5px` }, said));
           parts.push(...map(client.table, y + 7, width, tone, shares));
           y += 7 + BAR + 15;
           const told = `told MOVED ${plural(client.moved, "time")}, ASK ${plural(client.asked, "time")}`;
@@ -168,7 +187,7 @@ export default function create({ svg, fit, scene, network }) {
             box(node, place * (size + BOX.gap), y + below * (BOX.height + 8), size, tone.get(column[0].name) ?? "muted", pick))));
           y += Math.max(...row.map((column) => column.length)) * (BOX.height + 8) + 6;
         }
-        return { parts, height: y, words: words(state), note: network(state) };
+        return { parts, height: y, words: words(state), note: [...suspicions(nodes), network(state)].filter(Boolean).join(" ") };
       }
 
       return {
