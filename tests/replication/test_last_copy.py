@@ -31,6 +31,9 @@ def test_a_data_set_is_loaded_to_its_end(world):
         def loads():
             return lab.log(replica).count("Loading DB in memory")
 
+        def since_the_load():
+            return lab.log(replica).rpartition("Loading DB in memory")[2]
+
         lab.promote(replica)
         lab.client(master).mset(KEYS)
         lab.client(replica).config_set("key-load-delay", 6000)  # microseconds
@@ -40,7 +43,9 @@ def test_a_data_set_is_loaded_to_its_end(world):
             lab.run_for(0.02)
         lab.kill(master)
         lab.wait_until(lambda _: has(lab, replica, len(KEYS)), 30)
-        lab.wait_until(lambda now: not now.linked, 30)
+        lab.wait_until(lambda _: "Connection with master lost" in since_the_load(), 30)
+        assert "I/O error" not in since_the_load()
+        assert lab.client(replica).get("key:499") == b"x" * 30
 
 
 def test_a_replica_that_slept_applies_what_came_meanwhile(world):
@@ -56,3 +61,4 @@ def test_a_replica_that_slept_applies_what_came_meanwhile(world):
         writer.wait(1, 100)
         lab.kill(master)
         lab.wait_until(lambda _: has(lab, replica, 2), 30)
+        assert lab.client(replica).get("second") == b"2"
