@@ -14,7 +14,7 @@ from typing import Any, cast
 
 import redis
 
-from redislab.chaos.clusterchecks import ClusterChecks, Gain, sight
+from redislab.chaos.clusterchecks import ClusterChecks, Gain, Sight, sight
 from redislab.chaos.run import CONFIG, SETTLE_STEP_SECONDS, Run
 from redislab.chaos.schedule import REPL_TIMEOUT_S, Action, ClusterSetup
 from redislab.cluster.slots import key_slot
@@ -49,6 +49,10 @@ class ClusterRun(Run):
         self._replicas: set[str] = set()  # as they were seen last
         self._inherited: dict[str, int] = {}  # the slots in which each had keys when it was elected
         self._disturbed = 0  # the slots whose move was held up or broken off
+        self._doubted: dict[
+            str, int
+        ] = {}  # of each master's own slots, those that anybody can have
+        self._given_up: list[tuple[float, str, int]] = []  # when, by whom, and which of those
         self.lab = ClusterLab(
             masters=setup.masters,
             replicas=setup.replicas,
@@ -94,6 +98,7 @@ class ClusterRun(Run):
             if elected:
                 self._inherited[each.name] = _bits(nodes[each.name].key_slots.used())
         for name, node in nodes.items():
+            self._follow_doubts(now, seen[name], node.cluster.unclaimed)
             if not seen[name].is_master:
                 self._replicas.add(name)
                 continue
@@ -109,6 +114,18 @@ class ClusterRun(Run):
                 }
                 given, inherited = _bits(cluster.importing), self._inherited.get(name, 0)
                 self.checks.keys(now, seen[name], _bits(foreign), given, inherited=inherited)
+
+    def _follow_doubts(self, now: float, seen: Sight, unclaimed: int) -> None:
+        """Remember when a master loses a slot that it has taken for one that nobody claims.
+
+        A ping that was overtaken makes a replica think that its master has given a slot up. Redis
+        7.0 keeps that mark over an election, and the winner yields the slot to a claim of any epoch
+        (`owner_not_claiming_slot` in `src/cluster.c`), such as that of its old master.
+        """
+        gone = self._doubted.get(seen.name, 0) & ~seen.slots
+        if gone and seen.is_master:
+            self._given_up.append((now, seen.name, gone))
+        self._doubted[seen.name] = unclaimed & seen.slots
 
     def _act(self, action: Action) -> None:
         if action.do in {"kill", "power_off", "restart"}:
@@ -211,6 +228,9 @@ class ClusterRun(Run):
                 return replace(lost, reason=reason, successor=gain.name, since=gain.time)
             else:
                 break
+        for moment, name, slots in self._given_up:
+            if name == holder and slots & bit and self._custody.went(name, write.key) == moment:
+                return replace(lost, reason="stale claim", since=moment)
         # A key that has just come with its slot is as young on the disk as one just written.
         found = self._lost_by_holder(replace(lost, acknowledged=since), holder, since)
         if found.reason == "unexplained" and self._disturbed & bit:

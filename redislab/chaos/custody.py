@@ -131,6 +131,11 @@ class Custody:
         ends = [until for since, until in account.went.get(word, ()) if since < before]
         return bool(ends) and ends[-1] < before
 
+    def went(self, name: str, key: str) -> float | None:
+        """When a server was last seen to lose a key; None if it never was."""
+        spans = self._accounts[name].went.get(key.encode())
+        return spans[-1][1] if spans else None
+
     def _follow(self, time: float, now: Holding) -> bool:
         """Book what has come and gone; tell whether there can be any such thing."""
         account = self._accounts.get(now.name)

@@ -21,7 +21,12 @@ if TYPE_CHECKING:
     from redislab.labs.sentinel import SentinelLab
 
 Reason = Literal[
-    "split brain", "asynchronous replication", "power failure", "moved slot", "unexplained"
+    "split brain",
+    "asynchronous replication",
+    "power failure",
+    "moved slot",
+    "stale claim",
+    "unexplained",
 ]
 
 # Valkey says PRIMARY.

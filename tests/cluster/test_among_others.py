@@ -10,7 +10,7 @@ from contextlib import ExitStack
 
 import pytest
 
-from tests.cluster.puppets import A, B, ask, play, until
+from tests.cluster.puppets import A, B, ask, play, share, until
 from tests.differential.harness import show
 from tests.servers import HOST, Wire, our_server, real_server
 
@@ -300,3 +300,20 @@ def test_a_request_that_is_refused_uses_up_caching_as_well(server):
             ask(wire, call)
             kept.append("caching-yes" in ask(wire, "CLIENT TRACKINGINFO"))
         assert kept == [False, False, False, True]
+
+
+@pytest.mark.parametrize("server", [real_server, our_server])
+@pytest.mark.parametrize("late_ping", [False, True])
+def test_a_new_master_yields_a_slot_that_a_late_ping_has_left_out(server, late_ping, tmp_path):
+    with play(server, tmp_path, "--cluster-require-full-coverage", "no") as node:
+        node.tell("CLUSTER DELSLOTSRANGE 0 5460")
+        node.tell(f"CLUSTER REPLICATE {B}")
+        if late_ping:
+            node.ping(node.b.header(slots=share(B) & ~(1 << 7365)))
+        node.ping(node.b.header())
+        node.tell("CLUSTER FAILOVER TAKEOVER")
+        until(lambda: "OK" in node.tell("SET c 1"))
+        assert "cluster_my_epoch:4" in node.tell("CLUSTER INFO")
+        node.ping(node.b.header())  # the old master is back, with epoch 2
+        assert ("MOVED 7365" in node.tell("GET c")) == late_ping
+        assert ("db0:keys=1" not in node.tell("INFO keyspace")) == late_ping

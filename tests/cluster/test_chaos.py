@@ -1,8 +1,11 @@
 """Fault schedules for a cluster: what is drawn, what the checks see, and one that goes well."""
 
+from contextlib import closing
+
 import pytest
 
 from redislab.chaos.clusterchecks import ClusterChecks, Sight
+from redislab.chaos.clusterrun import ClusterRun
 from redislab.chaos.command import carry_out
 from redislab.chaos.draw import draw
 from redislab.chaos.schedule import Action, ClusterSetup, Schedule
@@ -126,3 +129,20 @@ def test_a_cluster_comes_through_a_failover_while_slots_move():
     assert report.is_good, report.failures
     assert report.failovers == 1
     assert 0.5 < report.acknowledged / report.writes < 1
+
+
+def test_keys_that_a_new_master_deletes_for_a_stale_claim_are_named():
+    actions = (
+        Action(1.0, "kill", "redis-1"),
+        # The old master has to speak before anybody tells it what has happened.
+        *(Action(5.0, "cut", "redis-1", f"redis-{number}") for number in (2, 3, 5, 6)),
+        Action(5.0, "pause", "redis-4"),
+        Action(5.0, "restart", "redis-1"),
+        Action(5.4, "resume", "redis-4"),
+    )
+    schedule = Schedule(1, 8.0, ClusterSetup(node_timeout_ms=1000, write_rate=10.0), actions)
+    with closing(ClusterRun(schedule)) as run:
+        run.lab.place.running("redis-4").cluster.unclaimed = (1 << 4000) - 1  # as late pings do
+        report = run.run()
+    assert report.lost, "they were in the slots that it has yielded"
+    assert {each.reason for each in report.lost} == {"stale claim"}
