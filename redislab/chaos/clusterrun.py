@@ -14,10 +14,11 @@ from typing import Any, cast
 
 import redis
 
+from redislab.chaos.checks import Failure
 from redislab.chaos.clusterchecks import ClusterChecks, Gain, Sight, sight
 from redislab.chaos.run import CONFIG, SETTLE_STEP_SECONDS, Run
 from redislab.chaos.schedule import REPL_TIMEOUT_S, Action, ClusterSetup
-from redislab.cluster.slots import key_slot
+from redislab.cluster.slots import key_slot, lowest, numbers
 from redislab.labs.arguments import WorldName
 from redislab.labs.cluster import KEYS_A_MOVE, ClusterLab
 from redislab.labs.clusterstate import ClusterSnapshot
@@ -125,6 +126,8 @@ class ClusterRun(Run):
         gone = self._doubted.get(seen.name, 0) & ~seen.slots
         if gone and seen.is_master:
             self._given_up.append((now, seen.name, gone))
+            told = f"{seen.name} yields slot {lowest(gone)}, which it took for unclaimed"
+            self.notes.append(Failure(now, told))
         self._doubted[seen.name] = unclaimed & seen.slots
 
     def _act(self, action: Action) -> None:
@@ -172,12 +175,14 @@ class ClusterRun(Run):
 
     def _what_is_wrong(self, since: float) -> str:
         now = self.lab.snapshot()
-        if now.moving() and _all_reach_all(now):
+        given_up = [slot for _, _, slots in self._given_up for slot in numbers(slots)]
+        orphans = [slot for slot in given_up if not now.owner(slot)]
+        if (now.moving() or orphans) and _all_reach_all(now):
             try:
-                mend(self.lab, now)
+                mend(self.lab, now, orphans)
             except redis.RedisError as failure:
                 return f"slots are on their way, and cannot be brought back: {failure}"
-            return f"slots are on their way: {now.moving()}"
+            return f"slots are on their way, or were given up: {now.moving() or orphans}"
         if not now.settled or now.moving() or not _all_reach_all(now):
             return f"not all is well: {_summary(now)}"
         if unserved := SLOTS - sum(last - first + 1 for first, last, _ in now.shares()):
@@ -258,7 +263,7 @@ class ClusterRun(Run):
             lab.run_for(SETTLE_STEP_SECONDS)
 
 
-def mend(lab: ClusterLab, now: ClusterSnapshot) -> None:
+def mend(lab: ClusterLab, now: ClusterSnapshot, orphans: Iterable[int] = ()) -> None:
     """Bring back the slots that are on their way, as `redis-cli --cluster fix` does.
 
     Whatever keys others have of such a slot go to its owner.
@@ -266,12 +271,13 @@ def mend(lab: ClusterLab, now: ClusterSnapshot) -> None:
     Args:
         lab: the cluster.
         now: as it is, with all nodes in reach of each other.
+        orphans: slots without an owner, which get one, too.
 
     Raises:
         redis.RedisError: a node refuses.
     """
     masters = [own.name for each in now.members if (own := each.self_sight) and not own.master]
-    owners = {slot: now.owner(slot) for slot, _, _ in now.moving()}
+    owners = {slot: now.owner(slot) for slot, _, _ in now.moving()} | dict.fromkeys(orphans, "")
     # Who imports a slot has missed every change of its owner, and may refuse all keys for that.
     for slot, owner in owners.items():
         if not owner:

@@ -10,6 +10,7 @@ from redislab.chaos.command import carry_out
 from redislab.chaos.draw import draw
 from redislab.chaos.schedule import Action, ClusterSetup, Schedule
 from redislab.cluster import election
+from redislab.cluster.slots import key_slot
 from redislab.worlds.base import LogLine
 
 A, B = "a" * 40, "b" * 40
@@ -142,7 +143,9 @@ def test_keys_that_a_new_master_deletes_for_a_stale_claim_are_named():
     )
     schedule = Schedule(1, 8.0, ClusterSetup(node_timeout_ms=1000, write_rate=10.0), actions)
     with closing(ClusterRun(schedule)) as run:
-        run.lab.place.running("redis-4").cluster.unclaimed = (1 << 4000) - 1  # as late pings do
+        slots = {key_slot(b"write-1:%d" % number) for number in range(9)}
+        marked = sum(1 << slot for slot in slots if run.lab.owner(slot).name == "redis-1")
+        run.lab.place.running("redis-4").cluster.unclaimed = marked  # as late pings do
         report = run.run()
-    assert report.lost, "they were in the slots that it has yielded"
+    assert report.is_good, report.failures
     assert {each.reason for each in report.lost} == {"stale claim"}
