@@ -332,7 +332,9 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         if node is not None:
             return self._world.client(self.find(node).name, at, **options)
         start, options = self._entrance(first), _TIMEOUTS | options
-        return cluster_client(self._world.connections(at, options), start.host, start.port, options)
+        retry = options.pop("retry", None)
+        connection = self._world.connections(at, options)
+        return cluster_client(connection, start.host, start.port, options, retry)
 
     def async_client(
         self,
@@ -344,6 +346,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
     ) -> Any:
         """An asyncio `RedisCluster` from redis-py; the arguments are those of `client`.
 
+        Like the lab's other asyncio clients it tries again once, unless `retry` says otherwise.
         In "sim", only coroutines that `run` runs can use it.
         """
         self.settle_at(at)

@@ -26,9 +26,17 @@ _ITS_OWN = ("retry",)
 
 
 def cluster_client(
-    connection: type[redis.Connection], host: str, port: int, options: Mapping[str, Any]
+    connection: type[redis.Connection],
+    host: str,
+    port: int,
+    options: Mapping[str, Any],
+    retry: Retry | None = None,
 ) -> Any:
-    """A client that begins at a node, and whose connections are of a class."""
+    """A client that begins at a node, and whose connections are of a class.
+
+    The `retry` among the options is that of a connection. The argument says how often the client
+    tries another node; None leaves that to redis-py.
+    """
 
     class Pool(ConnectionPool):
         """Of the connections to one node."""
@@ -41,9 +49,10 @@ def cluster_client(
     plain = {name: value for name, value in options.items() if name not in _ITS_OWN}
     url = f"redis://{host}:{port}"
     if not issubclass(connection, SimConnection):
-        return RedisCluster.from_url(url, connection_pool_class=Pool, **plain)
+        return RedisCluster.from_url(url, connection_pool_class=Pool, retry=retry, **plain)
     client: Any = _simulated(connection.driver).from_url(url, connection_pool_class=Pool, **plain)
-    client.set_retry(Retry(SeededBackoff(connection.driver.random), client.retry.get_retries()))
+    backoff = SeededBackoff(connection.driver.random)
+    client.set_retry(retry or Retry(backoff, client.retry.get_retries()))
     return client
 
 

@@ -217,8 +217,8 @@ def test_the_asyncio_client_does_not_leave_the_simulation(monkeypatch):
 
 def test_a_transaction_of_the_blocking_client_outlasts_a_failover():
     with ClusterLab(node_timeout_ms=1000, password="secret") as lab:
-        client = lab.client()
-        client.set_retry(redis.retry.Retry(ConstantBackoff(1), 20))
+        client = lab.client(retry=redis.retry.Retry(ConstantBackoff(1), 20))
+        assert client.retry.get_retries() == 20
         lab.kill(lab.owner("b"))
         assert client.pipeline(transaction=True).incr("b").incr("b").execute() == [1, 2]
 
