@@ -35,8 +35,8 @@ class Outcome(Enum):
 
     MASTER_FAILED = "the master has failed, and the last attempt is long enough ago"
     DELAY_OVER = "the delay is over"
-    ELECTED = "most masters have voted for it"
-    TOO_LATE = "not elected in time"
+    ELECTED = "most masters vote for it"
+    TOO_LATE = "the time is up"
 
 
 @dataclass(frozen=True)
