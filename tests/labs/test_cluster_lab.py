@@ -184,7 +184,7 @@ def test_virtual_time_passes_while_the_blocking_client_waits_for_the_cluster():
         began = lab.now
         with pytest.raises(redis.exceptions.ClusterDownError):
             client.get("b")
-        assert lab.now - began > 2.5  # a quarter of a second after each try
+        assert lab.now - began > 0.25 * client.retry.get_retries() > 0  # it waits at each try
 
 
 def test_virtual_time_passes_while_a_pipeline_waits_for_a_slot_that_moves():

@@ -55,6 +55,12 @@ def threads():
     return [t.name for t in threading.enumerate() if t.name.startswith("redislab")]
 
 
+@pytest.fixture(autouse=True)
+def no_view_of_an_earlier_test():
+    """The thread of a view ends at its next look after its lab has closed, not at once."""
+    until(lambda: "redislab-view" not in threads())
+
+
 @pytest.mark.parametrize("world", WORLDS)
 def test_leaving_the_block_leaves_nothing(world):
     with SingleLab(world=world) as lab:
