@@ -4,10 +4,11 @@ The end of a run cannot tell this. A key that a master drops by mistake is missi
 failover, just like one that was not replicated in time. So each key is followed as it goes:
 
 - A master keeps its keys, except for those of a slot that it gives away or has lost.
-- A server that starts again has the keys that it had. After a power failure, the newest may be
-  missing. If it ended between a full sync and its new append-only file, it is back at the old one.
-  What still waited in the file's buffer is gone as well: a write is put off while an fsync runs
-  (`flushAppendOnlyFile` in `src/aof.c` of Redis 7.0).
+- A server that starts again has the keys that it had, except for those of a slot that it has lost
+  while loading. After a power failure, the newest may be missing. If it ended between a full sync
+  and its new append-only file, it is back at the old one. What still waited in the file's buffer is
+  gone as well: a write is put off while an fsync runs (`flushAppendOnlyFile` in `src/aof.c` of
+  Redis 7.0).
 - Two servers at the same offset of the same replication history have the same keys.
 
 The clients of a schedule delete nothing, and their keys do not expire.
@@ -177,9 +178,12 @@ def _without_cause(gone: set[bytes], last: Holding, account: _Account) -> set[by
         return set(filter(now.answers_for, gone))
     if not last.is_durable:
         return set()
+    kept = account.keys - gone
+    if not now.is_replica:  # it hears the bus while it loads, and may have lost slots already
+        gone = {key for key in gone if now.answers_for(key) or not last.answers_for(key)}
     if not account.has_lost_power:
         return {key for key in gone if account.came[key] <= account.written_at}
-    newest_kept = max((account.came[key] for key in account.keys - gone), default=0.0)
+    newest_kept = max((account.came[key] for key in kept), default=0.0)
     return {key for key in gone if account.came[key] < newest_kept}
 
 

@@ -39,6 +39,8 @@ def told(custody):
         ({}, {"is_replica": True}, ""),
         ({}, {"process": 2}, "one starts again without b and 1 more"),
         ({"is_replica": True}, {"process": 2}, "one starts again without b and 1 more"),
+        ({}, {"process": 2, "answers_for": b"c".__eq__}, "one starts again without c"),
+        ({"answers_for": b"c".__eq__}, {"process": 2}, "one starts again without b and 1 more"),
         ({"is_durable": False}, {"process": 2}, ""),
     ],
 )
