@@ -84,7 +84,7 @@ class Session(asyncio.Protocol):
         if args is not None and self._run_alone(args, data):
             return
         if len(data) <= TURN_BYTES:
-            self._take(data)
+            self._take(data, args)
             return
         cut = data.rfind(b"\r\n*", 0, TURN_BYTES) + 2  # before a request, if that can be
         if cut < 2:
@@ -135,8 +135,8 @@ class Session(asyncio.Protocol):
             self.transport.resume_reading()
             self.data_received(data)
 
-    def _take(self, data: bytes) -> None:
-        """A chunk of requests."""
+    def _take(self, data: bytes, lone: list[bytes] | None = None) -> None:
+        """A chunk of requests; `lone` is its only one, if that has been read already."""
         client = self.client
         if client is None or self.broken is not None:
             return
@@ -145,7 +145,7 @@ class Session(asyncio.Protocol):
         node.reads += 1
         client.last_used = node.loop_time()
         try:
-            commands = self.parser.feed(data)
+            commands = self.parser.feed(data) if lone is None else [lone]
         except ProtocolError as broken:
             self.broken, commands = broken.args
         if self.waiting:
@@ -153,7 +153,7 @@ class Session(asyncio.Protocol):
             self.pending_bytes += len(data)
             node.check_query(self)
             return
-        alone = len(commands) == 1 and self.parser.canonical
+        alone = lone is not None or (len(commands) == 1 and self.parser.canonical)
         self.run(commands, data if alone else None)
         if self.parser.restricted or self.parser.buffered:
             self._run_rest()
