@@ -50,9 +50,7 @@ class ClusterRun(Run):
         self._replicas: set[str] = set()  # as they were seen last
         self._inherited: dict[str, int] = {}  # the slots in which each had keys when it was elected
         self._disturbed = 0  # the slots whose move was held up or broken off
-        self._doubted: dict[
-            str, int
-        ] = {}  # of each master's own slots, those that anybody can have
+        self._doubted: dict[str, int] = {}  # each master's slots that it takes for unclaimed
         self._given_up: list[tuple[float, str, int]] = []  # when, by whom, and which of those
         self.lab = ClusterLab(
             masters=setup.masters,

@@ -153,8 +153,7 @@ def _use_up(client: Client, entry: Entry | None) -> None:
     router = client.node.router
     if router is not None:
         router.note_refused(client, entry)
-    if client.tracker is not None:
-        client.node.tracking.end_caching(client, entry)
+    client.node.tracking.end_caching(client, entry)
 
 
 def _unknown_command(args: list[bytes]) -> str:

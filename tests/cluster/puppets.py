@@ -7,8 +7,7 @@ the test, and says only what the test lets it say. Nobody times out, so the clus
 from __future__ import annotations
 
 import socket
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from contextlib import ExitStack, contextmanager
 from dataclasses import dataclass
 from pathlib import Path
@@ -17,7 +16,7 @@ from redislab.wire.bus import BusReader, Flag, Header, Kind, Message, decode, en
 from redislab.wire.requests import split_words
 from redislab.worlds.ports import free_port
 from tests.differential.harness import show
-from tests.patience import PATIENCE
+from tests.patience import PATIENCE, until
 from tests.servers import HOST, Address, Wire
 
 WAIT_S = 20.0
@@ -30,14 +29,6 @@ def share(name: str) -> int:
     """The slots of a member at the start."""
     first, last = SHARES[name]
     return (1 << last + 1) - (1 << first)
-
-
-def until(condition: Callable[[], object]) -> None:
-    """Wait until something holds."""
-    ends = time.monotonic() + WAIT_S * PATIENCE
-    while not condition():
-        assert time.monotonic() < ends, "it does not come to be so"
-        time.sleep(0.02)
 
 
 def ask(wire: Wire, line: str) -> str:

@@ -10,8 +10,9 @@ from contextlib import ExitStack
 
 import pytest
 
-from tests.cluster.puppets import A, B, ask, play, share, until
+from tests.cluster.puppets import A, B, ask, play, share
 from tests.differential.harness import show
+from tests.patience import until
 from tests.servers import HOST, Wire, our_server, real_server
 
 pytestmark = pytest.mark.redis

@@ -7,7 +7,8 @@ import pytest
 
 from redislab.wire.bus import Kind
 from redislab.worlds.ports import free_port
-from tests.cluster.puppets import B, messages, play, until
+from tests.cluster.puppets import B, messages, play
+from tests.patience import until
 from tests.servers import our_server, real_server
 
 pytestmark = pytest.mark.parametrize(

@@ -9,7 +9,8 @@ import pytest
 
 from redislab.cluster.cron import period_s
 from redislab.wire.bus import Kind
-from tests.cluster.puppets import play, until
+from tests.cluster.puppets import play
+from tests.patience import until
 from tests.servers import Wire, our_server, real_server
 
 pytestmark = pytest.mark.redis
