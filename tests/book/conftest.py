@@ -1,8 +1,8 @@
 """A browser over the built website, with the rest of the network cut off.
 
 The site is the one in `_build/html` (make site); REDISLAB_SITE names another folder. Debian's
-Chromium is driven by its own driver and can resolve no name: a page that asks for anything but
-this machine's files fails.
+Chromium is driven by its own driver and resolves only two names, both to this machine: a page
+that asks for anything but this machine's files fails.
 """
 
 import json
@@ -20,9 +20,16 @@ from redislab.worlds.ports import free_port
 from tests.patience import PATIENCE
 
 ROOT = Path(__file__).resolve().parents[2]
+SECURE_HOST = "book.localhost"
+"""Remote as far as the pages can tell, and a secure context, like a host with https."""
+
+INSECURE_HOST = "book.test"
+"""A host with plain http: no secure context, so no service worker."""
+
+_MAPPED = ", ".join(f"MAP {host} 127.0.0.1" for host in (SECURE_HOST, INSECURE_HOST))
+_AS_ROOT = hasattr(os, "geteuid") and os.geteuid() == 0
 FLAGS = (
     "--headless",
-    "--no-sandbox",
     "--disable-gpu",
     "--disable-quic",
     "--disable-dev-shm-usage",
@@ -32,10 +39,18 @@ FLAGS = (
     "--disable-sync",
     "--disable-smooth-scrolling",  # each of its frames is drawn by the processor here
     "--disable-features=BackForwardCache",  # or the labs of pages that were left stay in memory
-    "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+    f"--host-resolver-rules={_MAPPED}, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
+    *(["--no-sandbox"] if _AS_ROOT else []),  # Chromium refuses to start its sandbox as root
 )
 LAPTOP = (1280, 900)
 PHONE = (390, 844)
+
+
+def unavailable(reason):
+    """Skip a test for a missing prerequisite, or fail it in CI, where nothing may be missing."""
+    if os.environ.get("CI"):
+        pytest.fail(reason)
+    pytest.skip(reason)
 
 
 @pytest.fixture(scope="session")
@@ -43,9 +58,7 @@ def site():
     """Return the folder of the built website."""
     folder = Path(os.environ.get("REDISLAB_SITE", ROOT / "_build" / "html"))
     if not (folder / "index.html").exists():
-        if os.environ.get("CI"):
-            pytest.fail(f"there is no website in {folder}")
-        pytest.skip("the website is not built: make site")
+        unavailable(f"there is no website in {folder}: make site")
     return folder
 
 
@@ -63,9 +76,16 @@ def address(site):
 @pytest.fixture(scope="session")
 def chromium():
     """Start the browser once for all tests."""
+    browser = start_chromium()
+    yield browser
+    browser.quit()
+
+
+def start_chromium():
+    """Start a browser with an empty profile. The caller quits it."""
     program, driver = shutil.which("chromium"), shutil.which("chromedriver")
     if not (program and driver):
-        pytest.skip("chromium and chromedriver are not installed (apt install chromium-driver)")
+        unavailable("chromium and chromedriver are not installed (apt install chromium-driver)")
     options = webdriver.ChromeOptions()
     options.binary_location = program
     for flag in FLAGS:
@@ -73,8 +93,7 @@ def chromium():
     options.set_capability("goog:loggingPrefs", {"browser": "ALL", "performance": "ALL"})
     browser = webdriver.Chrome(options=options, service=Service(driver, port=free_port()))
     browser.set_page_load_timeout(30 * PATIENCE)
-    yield browser
-    browser.quit()
+    return browser
 
 
 class Reader:
