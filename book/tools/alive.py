@@ -112,11 +112,13 @@ def _lay_out(ours: Path, built: Path, python: Path, folder: Path) -> None:
         sizes[name] = len(content)
         return name
 
+    # Modules end in .js, because nginx does not know .mjs and browsers refuse a module of unknown
+    # type.
     # Packed here: not every server packs what it sends. The ending is one that no server takes for
     # a packed file, or it would have the browser unpack it.
     files = {name: put(name, (python / f"{name}.bin").read_bytes()) for name in _PYTHONS}
     pyodide = built / "node_modules" / "pyodide"
-    files["loader"] = put("loader", (pyodide / "pyodide.mjs").read_bytes(), "mjs")
+    files["loader"] = put("loader", (pyodide / "pyodide.mjs").read_bytes(), "js")
     files["redislab"] = put("redislab", _packed((built / "redislab.zip").read_bytes()))
     files["memory"] = put("memory", _packed((built / "memory.bin").read_bytes()))
     # What the first lab imports: on a slow line, Python starts from that.
@@ -126,8 +128,8 @@ def _lay_out(ours: Path, built: Path, python: Path, folder: Path) -> None:
         files[f"first-{name}"] = put(f"first-{name}", _packed(_zip(some)))
     lock = json.loads((pyodide / "pyodide-lock.json").read_text(encoding="utf-8"))
     about = {
-        "page": put("page", (ours / "page.mjs").read_bytes(), "mjs"),
-        "worker": put("worker", (ours / "worker.mjs").read_bytes(), "mjs"),
+        "page": put("page", (ours / "page.mjs").read_bytes(), "js"),
+        "worker": put("worker", (ours / "worker.mjs").read_bytes(), "js"),
         "files": files,
         "sizes": sizes,
         "versions": {package: metadata.version(package) for package in PACKAGES},

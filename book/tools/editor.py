@@ -35,13 +35,13 @@ def lay_out(ours: Path, node_modules: Path, put: Put) -> dict[str, str]:
         if package not in laid:
             text = _main_file(node_modules / package).read_text(encoding="utf-8")
             stem = package.replace("@", "").replace("/", "-")
-            laid[package] = put(stem, _with_files(text, module).encode(), "mjs")
+            laid[package] = put(stem, _with_files(text, module).encode(), "js")
         return laid[package]
 
     editor = (ours / "editor.mjs").read_text(encoding="utf-8")
     return {
-        "cells": put("cells", (ours / "cells.mjs").read_bytes(), "mjs"),
-        "editor": put("editor", _with_files(editor, module).encode(), "mjs"),
+        "cells": put("cells", (ours / "cells.mjs").read_bytes(), "js"),
+        "editor": put("editor", _with_files(editor, module).encode(), "js"),
     }
 
 

@@ -1,0 +1,112 @@
+"""Collect the files that Python needs in a reader's browser.
+
+Nothing here names a module or a data file. The distributions come from the requirements in the
+installed metadata, evaluated for Pyodide, and each one brings the files that it installed.
+
+There are three parts, because readers need them at different times: the libraries that redislab
+requires, redislab itself, and the chart library, which is fetched when a cell first imports it.
+"""
+
+from collections.abc import Iterable, Iterator
+from importlib import metadata
+from pathlib import Path
+
+from packaging.requirements import Requirement
+
+import redislab
+
+CHARTS = "plotly"
+LESSON_FILES = "notebooks"
+"""The folder of the bundle with the data files that lie beside the lessons."""
+
+PYODIDE = {
+    "python_version": "3.14",
+    "python_full_version": "3.14.0",
+    "sys_platform": "emscripten",
+    "platform_system": "Emscripten",
+    "platform_machine": "wasm32",
+    "os_name": "posix",
+    "extra": "",
+}
+"""The environment markers of the Python that runs in a page."""
+
+# Native code and bytecode are for this machine's Python. Front-end assets, sample data sets and
+# type stubs are large, and Python in a page has no use for them.
+_UNUSABLE = (".so", ".pyd", ".dylib", ".pyc", ".pyi", ".js", ".map", ".csv.gz", ".geojson.gz")
+_GENERATED = {"__pycache__", "node_modules", ".ipynb_checkpoints"}
+
+
+def distributions() -> list[str]:
+    """Return the names of all third-party distributions in the bundle."""
+    return library_distributions() + chart_distributions()
+
+
+def library_distributions() -> list[str]:
+    """Return what redislab requires, directly or not."""
+    return _closure(_requirements("redislab"))
+
+
+def chart_distributions() -> list[str]:
+    """Return the chart library, and what it requires that redislab does not."""
+    present = library_distributions()
+    return [name for name in _closure([CHARTS]) if name not in present]
+
+
+def installed_files(names: Iterable[str]) -> dict[str, bytes]:
+    """Return the files of these distributions, by their paths in site-packages."""
+    found = {}
+    for name in names:
+        for file in metadata.files(name) or ():
+            is_metadata = file.parts[0].endswith(".dist-info")
+            # Scripts and Jupyter extensions are installed outside site-packages.
+            if file.parts[0] == ".." or file.name.endswith(_UNUSABLE) or is_metadata:
+                continue
+            found[file.as_posix()] = file.read_binary()
+        found |= metadata_file(name)
+    return found
+
+
+def metadata_file(name: str) -> dict[str, bytes]:
+    """Return a minimal METADATA file by its path: packages look their own version up there."""
+    version = metadata.version(name)
+    text = f"Metadata-Version: 2.1\nName: {name}\nVersion: {version}\n"
+    return {f"{name.replace('-', '_')}-{version}.dist-info/METADATA": text.encode()}
+
+
+def own_files(root: Path) -> dict[str, bytes]:
+    """Return redislab, the Python side of the page's worker, and the lessons' data files."""
+    package = Path(redislab.__file__).parent
+    paths = {path.relative_to(package.parent): path for path in _walk(package)}
+    paths |= {path.relative_to(root): path for path in (root / "book" / "alive").glob("*.py")}
+    for chapter in (root / LESSON_FILES).glob("[0-9]*"):
+        beside = (path for path in _walk(chapter) if path.suffix != ".ipynb")
+        paths |= {path.relative_to(root): path for path in beside}
+    # A ZIP file without directory entries cannot hold namespace packages.
+    packages = {"book/__init__.py": b"", "book/alive/__init__.py": b""}
+    return packages | {name.as_posix(): path.read_bytes() for name, path in paths.items()}
+
+
+def _walk(folder: Path) -> Iterator[Path]:
+    for path in folder.iterdir():
+        if path.name in _GENERATED:
+            continue
+        if path.is_dir():
+            yield from _walk(path)
+        else:
+            yield path
+
+
+def _requirements(name: str) -> list[str]:
+    required = map(Requirement, metadata.requires(name) or ())
+    return [one.name for one in required if one.marker is None or one.marker.evaluate(PYODIDE)]
+
+
+def _closure(names: Iterable[str]) -> list[str]:
+    found: set[str] = set()
+    pending = list(names)
+    while pending:
+        name = metadata.metadata(pending.pop())["Name"]
+        if name not in found:
+            found.add(name)
+            pending += _requirements(name)
+    return sorted(found, key=str.lower)
