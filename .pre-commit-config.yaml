@@ -1,4 +1,5 @@
-# Runs what `make lint` runs, with the tools of .venv, so that a commit needs no network.
+# Runs what `make lint` runs, with the tools of .venv, so that a commit needs no network
+# once `make lint` has run.
 #
 #     make venv-test && .venv/bin/pre-commit install
 default_install_hook_types: [pre-commit]
@@ -21,6 +22,12 @@ repos:
         entry: .venv/bin/mypy --no-error-summary
         language: system
         types: [python]
+        pass_filenames: false
+      - id: javascript
+        name: ESLint and tsc
+        entry: .venv/bin/python -m book.tools.jslint
+        language: system
+        files: \.[cm]?js$
         pass_filenames: false
       - id: tidy
         name: the rules of the house

@@ -77,11 +77,12 @@ test-all: ## all that takes turns, notebooks in full in every world, every serve
 	@$(MAKE) --no-print-directory chaos
 	@$(MAKE) --no-print-directory chaos LAB=cluster
 
-lint: venv-test ## ruff and mypy
+lint: venv-test ## ruff and mypy for Python, ESLint and tsc for JavaScript
 	@echo "Checking the code"
 	@$(BIN)/ruff check --quiet .
 	@$(BIN)/ruff format --quiet --check .
 	@$(BIN)/mypy --no-error-summary
+	@$(PY) -m book.tools.jslint
 
 format: venv-test ## let ruff lay the code out
 	@$(BIN)/ruff check --quiet --fix .
@@ -128,5 +129,5 @@ $(VENV)/.server: $(PY) pyproject.toml constraints.txt
 	@touch $@
 
 clean: ## take away .venv, _build and every cache
-	@rm -rf $(VENV) _build .mypy_cache .pytest_cache .ruff_cache
+	@rm -rf $(VENV) _build lint/node_modules .mypy_cache .pytest_cache .ruff_cache
 	@find . -name __pycache__ -type d -prune -exec rm -rf {} +

@@ -1,0 +1,150 @@
+"""Check the project's JavaScript with ESLint, and its JSDoc types with `tsc --checkJs`.
+
+    python -m book.tools.jslint
+
+Every .js, .mjs and .cjs file is checked unless `lint/exempt.txt` lists it. A file gets the globals
+of the environment that it runs in:
+
+- `node` if it imports a `node:` module or ends in .cjs,
+- `worker` if its name or a folder's contains "worker",
+- `browser` otherwise.
+
+A line `// environment: worker` (or `node`, or `browser`) overrides that. Declarations that several
+files share go into .d.ts files, which follow the same rules.
+"""
+
+import argparse
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+from collections.abc import Sequence
+from pathlib import Path
+
+from book.tools.node import LINT, ROOT, NodeError, install, provide
+
+TOOLS = ROOT / "lint"
+SUFFIXES = (".js", ".mjs", ".cjs", ".d.ts")
+ENVIRONMENTS = {
+    "browser": {"lib": ["es2023", "dom", "dom.iterable", "dom.asynciterable"], "types": []},
+    "worker": {"lib": ["es2023", "webworker", "webworker.iterable"], "types": []},
+    "node": {"lib": ["es2023"], "types": ["node"]},
+}
+
+
+def main(arguments: Sequence[str] | None = None) -> int:
+    """Print what the checks find, and return the exit code."""
+    parser = argparse.ArgumentParser(
+        prog="python -m book.tools.jslint",
+        description=__doc__,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
+    parser.add_argument("--root", type=Path, default=ROOT, help="the folder to check")
+    root = parser.parse_args(arguments).root.resolve()
+    try:
+        provide(LINT)
+        packages = _install_packages()
+    except NodeError as problem:
+        print(f"JavaScript cannot be checked. {problem}", file=sys.stderr)
+        return 1
+    groups: dict[str, list[str]] = {}
+    for name in checked_files(root):
+        text = (root / name).read_text(encoding="utf-8")
+        groups.setdefault(environment(name, text), []).append(name)
+    findings = [
+        finding
+        for where, names in groups.items()
+        for finding in (_eslint(root, where, names), _tsc(root, where, names, packages))
+        if finding
+    ]
+    if findings:
+        print("\n".join(findings))
+    return 1 if findings else 0
+
+
+def exempt_files() -> set[str]:
+    """Return the files that are older than the checks."""
+    lines = (TOOLS / "exempt.txt").read_text(encoding="utf-8").splitlines()
+    return {line for line in lines if line and not line.startswith("#")}
+
+
+def checked_files(root: Path) -> list[str]:
+    """Return the paths of all files to check, whether Git tracks them yet or not."""
+    found: list[Path] = []
+    for top, folders, names in os.walk(root):
+        folders[:] = [
+            name
+            for name in folders
+            if name not in {"_build", "node_modules"}
+            and not name.startswith(".")
+            and not Path(top, name, "pyvenv.cfg").exists()
+        ]
+        found += [Path(top, name) for name in names if name.endswith(SUFFIXES)]
+    return sorted({path.relative_to(root).as_posix() for path in found} - exempt_files())
+
+
+def environment(name: str, text: str) -> str:
+    """Return where the file with this path and content runs: a key of ENVIRONMENTS."""
+    if declared := re.search(rf"(?m)^// environment: ({'|'.join(ENVIRONMENTS)})\b", text):
+        return declared[1]
+    if name.endswith(".cjs") or re.search(r"""(?:from |import\(?\s*)["']node:""", text):
+        return "node"
+    return "worker" if "worker" in name else "browser"
+
+
+def _install_packages() -> Path:
+    """Install the checkers and the website's packages, and return the folder of the latter."""
+    packages = ROOT / "_build" / "lint"
+    packages.mkdir(parents=True, exist_ok=True)
+    for name in ("package.json", "package-lock.json"):
+        shutil.copyfile(ROOT / "book" / "alive" / name, packages / name)
+    if problem := install(TOOLS) or install(packages):
+        raise NodeError(problem)
+    return packages / "node_modules"
+
+
+def _eslint(root: Path, where: str, names: Sequence[str]) -> str:
+    scripts = [name for name in names if not name.endswith(".d.ts")]
+    if not scripts:
+        return ""
+    options = ["--config", str(TOOLS / "eslint.config.mjs"), "--max-warnings", "0"]
+    return _run(root, "eslint/bin/eslint.js", *options, *scripts, LINT_ENVIRONMENT=where)
+
+
+def _tsc(root: Path, where: str, names: Sequence[str], packages: Path) -> str:
+    options = {
+        **dict.fromkeys(("allowJs", "checkJs", "noEmit", "strict", "skipLibCheck"), True),
+        **ENVIRONMENTS[where],
+        "target": "es2023",
+        "module": "preserve",
+        "moduleDetection": "force",
+        "typeRoots": [str(TOOLS / "node_modules" / "@types")],
+        "paths": {"*": [str(packages / "*")]},
+    }
+    with tempfile.TemporaryDirectory() as folder:
+        project = Path(folder, "tsconfig.json")
+        config = {"compilerOptions": options, "files": [str(root / name) for name in names]}
+        project.write_text(json.dumps(config), encoding="utf-8")
+        output = _run(root, "typescript/bin/tsc", "--project", str(project), "--pretty", "false")
+    # tsc also checks whatever a file imports. A diagnostic's further lines are indented.
+    exempt = exempt_files()
+    diagnostics = re.split(r"\n(?=\S)", output)
+    return "\n".join(each for each in diagnostics if each.partition("(")[0] not in exempt)
+
+
+def _run(root: Path, program: str, *arguments: str, **variables: str) -> str:
+    """Run one of the checkers, and return its output if it fails."""
+    command = ["node", str(TOOLS / "node_modules" / program), *arguments]
+    done = subprocess.run(
+        command, cwd=root, env=os.environ | variables, capture_output=True, text=True, check=False
+    )
+    if not done.returncode:
+        return ""
+    return (done.stdout + done.stderr).strip() or f"{program}: exit code {done.returncode}"
+
+
+if __name__ == "__main__":
+    sys.exit(main())

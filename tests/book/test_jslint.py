@@ -1,0 +1,79 @@
+"""The JavaScript checks of `make lint`, run with the real ESLint and tsc."""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+
+import pytest
+
+from book.tools.jslint import checked_files, environment, exempt_files
+from tests.tidy.tree import ROOT, files, name
+
+TYPED = "/** @param {number} n */\nexport const twice = (n) => 2 * n;\n"
+GOOD = {
+    "typed.js": TYPED,
+    "page.js": 'document.title = "x";\n',
+    "lab-worker.mjs": 'importScripts("x.js");\n',
+    "cache.js": '// environment: worker\nimportScripts("x.js");\n',
+    "tool.mjs": 'import { readFileSync } from "node:fs";\nreadFileSync(process.argv[2]);\n',
+    "tool.cjs": 'require("node:fs").readFileSync(__filename);\n',
+    "uses-package.mjs": 'import { EditorState } from "@codemirror/state";\nEditorState.create();\n',
+    "uses-exempt.mjs": 'import { old } from "./book/alive/page.mjs";\nold(1);\n',
+    "book/alive/page.mjs": "export function old(x) { var unused; return x == missing; }\n",
+}
+BAD = {
+    "no-types.js": ("export const twice = (n) => 2 * n;\n", "TS7006"),
+    "wrong-type.js": (TYPED + 'twice("2");\n', "TS2345"),
+    "loose.js": ('export const same = document.title == "x";\n', "eqeqeq"),
+    "dom-worker.js": ('document.title = "x";\n', "no-undef"),
+    "page-with-process.js": ("process.exit(1);\n", "no-undef"),
+    "wrong-call.mjs": ('import { Text } from "@codemirror/state";\nText.of(1);\n', "TS2345"),
+}
+
+
+def lint(folder, sources):
+    if shutil.which("npm") is None and not os.environ.get("CI"):
+        pytest.skip("node and npm are not installed")
+    for path, text in sources.items():
+        (folder / path).parent.mkdir(parents=True, exist_ok=True)
+        (folder / path).write_text(text, encoding="utf-8")
+    command = [sys.executable, "-m", "book.tools.jslint", "--root", folder]
+    return subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+
+
+@pytest.mark.node
+@pytest.mark.xdist_group("jslint")
+def test_correct_files_pass_in_every_environment(tmp_path):
+    done = lint(tmp_path, GOOD)
+    assert done.returncode == 0, done.stdout + done.stderr
+
+
+@pytest.mark.node
+@pytest.mark.xdist_group("jslint")
+def test_every_kind_of_mistake_is_reported_with_its_file(tmp_path):
+    done = lint(tmp_path, {path: text for path, (text, _) in BAD.items()})
+    assert done.returncode == 1
+    for path, (_, code) in BAD.items():
+        # tsc reports on the line with the file's name, ESLint on the next.
+        assert re.search(rf"{re.escape(path)}(\(.*|\n.*){code}", done.stdout), (path, done.stdout)
+
+
+def test_every_script_is_either_checked_or_exempt():
+    scripts = {name(path) for path in files(".js", ".mjs", ".cjs")}
+    assert scripts - exempt_files() <= set(checked_files(ROOT))
+    assert len(exempt_files()) <= 39, "new files are never exempt"
+
+
+def test_a_declared_environment_wins_over_the_name():
+    assert environment("start-worker.js", "// environment: browser\n") == "browser"
+
+
+def test_no_lock_file_names_a_registry():
+    locks = [path for path in files(".json") if path.name == "package-lock.json"]
+    assert len(locks) >= 3
+    for lock in locks:
+        packages = json.loads(lock.read_text(encoding="utf-8"))["packages"]
+        assert [key for key, package in packages.items() if "resolved" in package] == [], lock
