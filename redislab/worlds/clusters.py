@@ -4,10 +4,14 @@ Apart from its connections, the blocking client sleeps between its tries, and mo
 shard channels in a thread. In a simulation the first would let no time pass, and the second would
 run the loop beside whoever runs it already. There it gets a subclass that does neither. Nothing in
 redis-py itself is changed, so other clients of the process are as they were.
+
+From redis-py 8.2 on, both clients also limit how often they refresh their slot map. They get the
+world's clock for that, because by the wall clock a simulated failover is over before one is due.
 """
 
 from __future__ import annotations
 
+import asyncio
 import time
 from collections.abc import Mapping
 from types import FunctionType, SimpleNamespace
@@ -15,7 +19,7 @@ from typing import Any
 
 import redis
 import redis.asyncio
-from redis.cluster import ClusterPipeline, ClusterPubSub, RedisCluster
+from redis.cluster import ClusterPipeline, ClusterPubSub, PipelineStrategy, RedisCluster
 from redis.connection import ConnectionPool
 from redis.retry import Retry
 
@@ -23,6 +27,9 @@ from redislab.worlds.sim.client import Driver, SeededBackoff, SimConnection, Sim
 
 # `RedisCluster` gives these to its connections itself.
 _ITS_OWN = ("retry",)
+_LOOP_CLOCK = SimpleNamespace(
+    **vars(time) | {"monotonic": lambda: asyncio.get_running_loop().time()}
+)
 
 
 def cluster_client(
@@ -51,6 +58,7 @@ def cluster_client(
     if not issubclass(connection, SimConnection):
         return RedisCluster.from_url(url, connection_pool_class=Pool, retry=retry, **plain)
     client: Any = _simulated(connection.driver).from_url(url, connection_pool_class=Pool, **plain)
+    _pace_refreshes(client.nodes_manager, _clock(connection.driver))
     backoff = SeededBackoff(connection.driver.random)
     client.set_retry(retry or Retry(backoff, client.retry.get_retries()))
     return client
@@ -64,6 +72,7 @@ def async_cluster_client(
     client.connection_kwargs["connection_class"] = connection
     for node in client.nodes_manager.startup_nodes.values():
         node.connection_class = connection
+    _pace_refreshes(client.nodes_manager, _LOOP_CLOCK)
     return client
 
 
@@ -76,24 +85,48 @@ class _SimPubSub(ClusterPubSub):
             self.reinitialize_shard_subscriptions()  # type: ignore[no-untyped-call]
 
 
-def _simulated(driver: Driver) -> type[RedisCluster]:
-    """The class of a blocking client that waits in virtual time."""
+def _clock(driver: Driver) -> SimpleNamespace:
+    """A stand-in for the module `time` that reads and waits in virtual time."""
 
     def sleep(seconds: float) -> None:
         driver.wait(lambda: False, seconds)
 
-    clock = SimpleNamespace(**vars(time) | {"sleep": sleep})
+    return SimpleNamespace(**vars(time) | {"sleep": sleep, "monotonic": driver.loop.time})
+
+
+def _with_clock(base: type, clock: SimpleNamespace) -> Any:
+    """A subclass whose methods use `clock` in place of the module `time`."""
+    methods = {
+        name: _seeing(method, time=clock)
+        for name, method in vars(base).items()
+        if isinstance(method, FunctionType) and "time" in method.__code__.co_names
+    }
+    return type(base.__name__, (base,), {"__slots__": (), **methods})
+
+
+def _pace_refreshes(manager: Any, clock: SimpleNamespace) -> None:
+    """Make a client's `NodesManager` time its refreshes by `clock`, if it limits them at all."""
+    if hasattr(manager, "_last_refresh_at"):
+        manager.__class__ = _with_clock(type(manager), clock)
+        if manager._last_refresh_at is not None:  # the blocking client has made its first one
+            manager._last_refresh_at, manager._refresh_due_at = clock.monotonic(), None
+
+
+def _simulated(driver: Driver) -> type[RedisCluster]:
+    """The class of a blocking client that waits in virtual time."""
+    clock = _clock(driver)
 
     class SimPipeline(ClusterPipeline):
         """It sends by itself what has failed in a batch."""
 
+        __init__ = _seeing(
+            ClusterPipeline.__init__, PipelineStrategy=_with_clock(PipelineStrategy, clock)
+        )
         _execute_command = _seeing(ClusterPipeline._execute_command, time=clock)
 
-    class SimCluster(RedisCluster):
-        """redis-py's own code, with another `time.sleep`."""
+    class SimCluster(_with_clock(RedisCluster, clock)):  # type: ignore[misc]
+        """redis-py's own code, with another clock."""
 
-        _execute_command = _seeing(RedisCluster._execute_command, time=clock)
-        transaction = _seeing(RedisCluster.transaction, time=clock)
         pipeline = _seeing(RedisCluster.pipeline, ClusterPipeline=SimPipeline)
         pubsub = _seeing(RedisCluster.pubsub, ClusterPubSub=_SimPubSub)
 

@@ -24,7 +24,6 @@ from typing import TYPE_CHECKING, Any, NoReturn, TypeVar
 
 import redis
 import redis.asyncio
-from redis.asyncio.retry import Retry as AsyncRetry
 from redis.backoff import ExponentialWithJitterBackoff
 from redis.retry import Retry
 
@@ -70,6 +69,7 @@ from redislab.worlds.ports import LOCALHOST, free_port
 from redislab.worlds.programs import Server
 from redislab.worlds.provided import Call, Door, Provided
 from redislab.worlds.proxies import is_proxy
+from redislab.worlds.retries import set_async_retry
 from redislab.worlds.routes import Dialing, Routes, Site, is_taken
 from redislab.worlds.workspace import Workspace
 
@@ -585,7 +585,7 @@ class RealWorld(CommonWorld[RealNode]):
 
     def async_connections(self, at: str, options: dict[str, Any]) -> type[redis.asyncio.Connection]:
         """The same for an asyncio client."""
-        options.setdefault("retry", AsyncRetry(ExponentialWithJitterBackoff(), CLIENT_RETRIES))
+        set_async_retry(options, ExponentialWithJitterBackoff())
         return routed(RoutedAsyncConnection, self._dial_from(at))
 
     def _dial_from(self, at: str) -> Dial:

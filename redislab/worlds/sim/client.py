@@ -23,13 +23,13 @@ from typing import Any, TypeVar
 
 import redis.asyncio
 from redis._parsers import _RESP2Parser, _RESP3Parser
-from redis.asyncio.retry import Retry as AsyncRetry
 from redis.backoff import AbstractBackoff
 from redis.connection import Connection, PythonRespSerializer
 from redis.retry import Retry
 
 from redislab.worlds.base import CLIENT_RETRIES
 from redislab.worlds.forks import Origin
+from redislab.worlds.retries import set_async_retry
 from redislab.worlds.sim.errors import os_error
 from redislab.worlds.sim.hosts import CURRENT, Process
 from redislab.worlds.sim.loop import SimLoop
@@ -239,7 +239,9 @@ class SimConnection(Connection):
     driver: Driver
 
     def __init__(self, *, parser_class: type | None = None, **options: Any) -> None:
-        parser = _RESP3Parser if options.get("protocol") in {3, "3", None} else _RESP2Parser
+        # The default is RESP2 in redis-py 7, and RESP3 from 8 on.
+        protocol = options.get("protocol") or vars(redis.connection)["DEFAULT_RESP_VERSION"]
+        parser = _RESP3Parser if protocol in {3, "3"} else _RESP2Parser
         super().__init__(parser_class=parser, **options)  # type: ignore[no-untyped-call]
 
     def can_read(self, timeout: float = _NO_WAIT) -> bool:
@@ -332,7 +334,7 @@ def asyncio_connections(
     driver: Driver, options: dict[str, Any], *, elsewhere: bool
 ) -> type[redis.asyncio.Connection]:
     """The same for asyncio; `elsewhere` when they begin on another host than their caller's."""
-    options.setdefault("retry", AsyncRetry(SeededBackoff(driver.random), CLIENT_RETRIES))
+    set_async_retry(options, SeededBackoff(driver.random))
     if elsewhere:
         return type("SimAsyncConnection", (_AsyncConnection,), {"driver": driver})
     return _ConfinedConnection

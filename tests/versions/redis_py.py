@@ -1,0 +1,60 @@
+"""Install the oldest and the newest redis-py that pyproject.toml allows, each into its own folder.
+
+python -m tests.versions.redis_py
+"""
+
+import hashlib
+import subprocess
+import sys
+import tempfile
+import tomllib
+from pathlib import Path
+
+from packaging.requirements import Requirement
+
+from tests.tidy.tree import ROOT
+
+FOLDER = ROOT / "_build" / "redis-py"
+ENDS = ("oldest", "newest")
+
+
+class UnavailableError(Exception):
+    """pip could not install a release."""
+
+
+def requirement(end):
+    """Return what pip is asked for to get one end of the declared range."""
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
+    [declared] = [
+        each for each in map(Requirement, project["dependencies"]) if each.name == "redis"
+    ]
+    [floor] = [each.version for each in declared.specifier if each.operator == ">="]
+    return Requirement(f"redis=={floor}") if end == "oldest" else declared
+
+
+def install(end):
+    """Return the folder with that release, for PYTHONPATH. Raises UnavailableError."""
+    wanted = str(requirement(end))
+    folder = FOLDER / f"{end}-{hashlib.sha256(wanted.encode()).hexdigest()[:8]}"
+    if folder.exists():
+        return folder
+    FOLDER.mkdir(parents=True, exist_ok=True)
+    with tempfile.TemporaryDirectory(dir=FOLDER) as scratch:
+        target = Path(scratch, "packages")
+        pip = [sys.executable, "-m", "pip", "--disable-pip-version-check", "--quiet", "install"]
+        done = subprocess.run(
+            [*pip, "--no-deps", "--only-binary", ":all:", "--target", target, wanted],
+            capture_output=True,
+            text=True,
+            check=False,
+        )
+        if done.returncode:
+            raise UnavailableError(f"pip could not install {wanted}: {done.stderr.strip()}")
+        target.rename(folder)
+    return folder
+
+
+if __name__ == "__main__":
+    for each in ENDS:
+        [found] = install(each).glob("redis-*.dist-info")
+        sys.stdout.write(f"{found.stem}: installed\n")

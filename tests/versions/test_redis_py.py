@@ -1,0 +1,91 @@
+"""The package works with the oldest and the newest redis-py that it allows, without a warning."""
+
+import os
+import re
+import subprocess
+import sys
+
+import pytest
+
+from tests.tidy.tree import ROOT
+from tests.versions import redis_py
+
+README = (ROOT / "README.md").read_text(encoding="utf-8")
+EXAMPLES = re.findall(r"(?ms)^```python\n(.*?)^```", README)
+
+# What has differed between releases of redis-py, beyond the README's examples.
+PROGRAMS = {
+    "missing keys through Sentinel": """
+from redislab import SentinelLab
+
+with SentinelLab() as lab:
+    assert lab.client().mget(["a", "b"]) == [None, None]
+""",
+    "a blocking Retry for an asyncio client": """
+from redis.backoff import ConstantBackoff
+from redis.retry import Retry
+from redislab import SingleLab
+
+with SingleLab(world="sim") as lab:
+    client = lab.async_client(retry=Retry(ConstantBackoff(1), 10))
+    lab.kill()
+    lab.after(3, lab.restart)
+    assert lab.run(client.ping())
+""",
+    "cluster clients across a failover": """
+import asyncio
+
+import redis
+from redis.backoff import ConstantBackoff
+from redis.retry import Retry
+from redislab import ClusterLab
+
+async def incr(client):
+    for _ in range(20):
+        try:
+            return await client.incr("b")
+        except (redis.RedisError, redis.exceptions.RedisClusterException):
+            await asyncio.sleep(1)
+
+with ClusterLab(node_timeout_ms=1000) as lab:
+    blocking, other = lab.client(retry=Retry(ConstantBackoff(1), 20)), lab.async_client()
+    assert lab.run(incr(other)) == 1
+    lab.run_for(1)
+    lab.kill(lab.owner("b"))
+    assert lab.run(other.exists("c")) == 0
+    assert blocking.pipeline(transaction=True).incr("b").execute() == [2]
+    assert lab.run(incr(other)) == 3
+""",
+}
+
+
+@pytest.fixture(scope="module", params=redis_py.ENDS)
+def python(request):
+    """A function that runs code with one end of the range, and with warnings as errors."""
+    try:
+        folder = redis_py.install(request.param)
+    except redis_py.UnavailableError as problem:
+        pytest.skip(str(problem))
+    variables = os.environ | {"PYTHONPATH": os.pathsep.join([str(folder), str(ROOT)])}
+
+    def run(code):
+        command = [sys.executable, "-W", "error", "-c", code]
+        return subprocess.run(command, env=variables, capture_output=True, text=True, check=False)
+
+    version = run("import redis; print(redis.__version__)").stdout.strip()
+    assert (folder / f"redis-{version}.dist-info").exists()
+    return run
+
+
+def test_every_example_of_the_readme_runs(python):
+    assert len(EXAMPLES) == README.count("```py") > 0
+    for example in EXAMPLES:
+        done = python(example)
+        assert (done.returncode, done.stderr) == (0, ""), example
+        assert done.stdout
+
+
+@pytest.mark.parametrize("name", PROGRAMS)
+def test_clients_behave_the_same(python, name):
+    done = python(PROGRAMS[name])
+    assert (done.returncode, done.stderr) == (0, "")
