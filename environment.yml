@@ -1,4 +1,4 @@
-# For conda and for Binder: Python, a real redis-server, and the versions of pyproject.toml
+# For conda and for Binder: Python, Node.js, a real redis-server, and the versions of pyproject.toml
 # (tests/tidy holds the two against each other).
 #
 #     conda env create --file environment.yml
@@ -10,6 +10,7 @@ channels:
 dependencies:
   - python=3.11
   - pip
+  - nodejs=24
   - redis-server=7.0.12
   - pip:
       # what the package needs

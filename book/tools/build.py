@@ -5,7 +5,7 @@
 With `--serve` the website can be read as soon as its first lesson has run. The others appear one
 by one, and it is served until Ctrl-C. There is a website also when a notebook fails, when an output
 would be dead on a page, or when Jupyter Book warns of a broken link. The page shows what failed,
-the build names it at its end, and the exit code is 1.
+the build names it at its end, and the exit code is 1. The same goes for labs that cannot be built.
 """
 
 import argparse
@@ -22,12 +22,14 @@ from pathlib import Path
 from book.tools.crew import Crew
 from book.tools.execute import Run
 from book.tools.lessons import WORLDS, Lesson, LessonError, lessons, worlds_here
-from book.tools.node import install, programs
+from book.tools.node import NodeError, prepare_lessons, programs, provide
 from book.tools.pages import PagesError
 from book.tools.schedule import Job
 from book.tools.serve import Building, address, open_server
 from book.tools.site import Site
 from book.tools.terminal import Terminal, duration
+
+NO_LABS = "The labs could not be built. Recordings play, but no lab or cell runs on the website."
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
@@ -78,9 +80,7 @@ def _build(options: argparse.Namespace, terminal: Terminal) -> int:
     if options.every_world:
         others = [(lesson, other) for lesson in found for other in worlds_here(lesson)]
         wanted += [pair for pair in others if pair not in wanted]
-    for folder in programs(root):
-        if problem := install(folder):
-            terminal.say(f"What {folder.relative_to(root)} needs is missing: {problem}")
+    node_problem = _prepare_node(root, terminal)
     site = Site(root, found, worlds)
     stage = ServedSite(site, worlds, options.port, terminal) if options.serve else None
     crew = Crew(root, options.jobs, terminal, quick=options.quick, stage=stage)
@@ -91,22 +91,39 @@ def _build(options: argparse.Namespace, terminal: Terminal) -> int:
     site.close()
     # Last, and alone: lessons that measure the machine have run.
     terminal.now("Making the labs of the pages")
-    if missing := site.add_labs():
-        terminal.say(f"Recordings play, but labs do not run on the website: {missing}")
+    labs_problem = site.add_labs()
     problems = [run.error for run in runs if run.error] + problems
     took = duration(time.monotonic() - started)
-    terminal.say(f"The website is complete after {took}: {site.html}")
+    state = "was built without labs" if labs_problem else "is complete"
+    terminal.say(f"The website {state} after {took}: {site.html}")
     if problems:
         terminal.say("\nNot all of it is as it should be:\n")
         print("\n\n".join(problems), file=sys.stderr, flush=True)
     if stage:
         stage.finish()
         terminal.say(f"\nThe book is at {stage.address}\nCtrl-C stops it.")
+    if labs_problem:
+        # Last, so that it cannot scroll away. Without Node.js, the labs' own error is a symptom.
+        print(f"\n{NO_LABS}\n{node_problem or labs_problem}", file=sys.stderr, flush=True)
+    if stage:
         try:
             threading.Event().wait()
         except KeyboardInterrupt:
             terminal.say("\nStopped.")
-    return 1 if problems else 0
+    return 1 if problems or labs_problem else 0
+
+
+def _prepare_node(root: Path, terminal: Terminal) -> str:
+    """Put Node.js on the PATH of the kernels and the labs' build; return why that failed, or ""."""
+    if not (root / "book" / "alive").exists() and not any(programs(root)):
+        return ""
+    try:
+        provide(report=terminal.say)
+    except NodeError as problem:
+        terminal.say(str(problem))
+        return str(problem)
+    prepare_lessons(root, terminal.say)
+    return ""
 
 
 class ServedSite:

@@ -10,6 +10,7 @@ import tomllib
 import yaml
 from packaging.requirements import Requirement
 
+from book.tools import node
 from tests.tidy.tree import ROOT
 
 BOOK_EXTRAS = ("fast", "scripts", "book")
@@ -63,6 +64,21 @@ def test_conda_and_binder_install_the_package_itself_under_the_constraints():
 
 def test_conda_brings_a_real_redis_of_the_version_that_the_book_follows():
     assert any(str(entry).startswith("redis-server=7.0.") for entry in conda_dependencies())
+
+
+def test_conda_brings_a_node_that_builds_the_labs_and_runs_the_checks():
+    [entry] = [entry for entry in conda_dependencies() if str(entry).startswith("nodejs=")]
+    version = (int(entry.removeprefix("nodejs=")), 0)
+    assert node.BOOK.allows(version)
+    assert node.LINT.allows(version)
+
+
+def test_the_fallback_node_is_pinned_and_recent_enough():
+    pin = constraints()[node.FALLBACK]
+    assert constraints()[f"{node.FALLBACK}-binaries"] == pin
+    major, minor, *_ = pin.split(".")
+    assert node.BOOK.allows((int(major), int(minor)))
+    assert node.LINT.allows((int(major), int(minor)))
 
 
 def test_conda_brings_a_python_that_the_project_allows():

@@ -1,0 +1,153 @@
+"""`make` picks a Python that has wheels, and the installer never compiles a package."""
+
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tarfile
+import venv
+
+import pytest
+
+from tests.tidy.tree import ROOT
+
+BACKEND = '''
+"""A build backend for an empty package. It leaves a file behind that says it ran."""
+import os, pathlib, tomllib, zipfile
+
+def build_wheel(folder, config_settings=None, metadata_directory=None):
+    project = tomllib.loads(pathlib.Path("pyproject.toml").read_text())["project"]
+    name = project["name"].lower()
+    pathlib.Path(os.environ["BUILT"], name).write_text(os.environ.get("PYYAML_FORCE_LIBYAML", ""))
+    lines = ["Metadata-Version: 2.1", f"Name: {name}", "Version: 1"]
+    lines += [f"Requires-Dist: {each}" for each in project.get("dependencies", [])]
+    for extra, needs in project.get("optional-dependencies", {}).items():
+        lines.append(f"Provides-Extra: {extra}")
+        lines += [f"Requires-Dist: {each}; extra == '{extra}'" for each in needs]
+    file, info = f"{name}-1-py3-none-any.whl", f"{name}-1.dist-info"
+    with zipfile.ZipFile(pathlib.Path(folder, file), "w") as wheel:
+        wheel.writestr(f"{info}/METADATA", "\\n".join(lines))
+        wheel.writestr(f"{info}/WHEEL", "Wheel-Version: 1.0\\nRoot-Is-Purelib: true")
+        wheel.writestr(f"{info}/RECORD", "")
+    return file
+
+build_editable = build_wheel
+'''
+PROJECT = """
+dependencies = ["PyYAML"]
+[project.optional-dependencies]
+book = ["plotly==1"]
+fast = ["hiredis==1", "numpy==1"]
+scripts = ["lupa==1"]
+required = ["pyzmq==1"]
+"""
+
+
+def write_package(folder, name, more=""):
+    folder.mkdir(parents=True)
+    (folder / "backend.py").write_text(BACKEND, encoding="utf-8")
+    (folder / "pyproject.toml").write_text(
+        '[build-system]\nrequires = []\nbuild-backend = "backend"\nbackend-path = ["."]\n'
+        f'[project]\nname = "{name}"\nversion = "1"\n{more}',
+        encoding="utf-8",
+    )
+    return folder
+
+
+@pytest.fixture
+def install(tmp_path):
+    """Run the installer with the real pip, on an index that has only sources of some packages."""
+    index, built, scratch = tmp_path / "index", tmp_path / "built", tmp_path / "scratch"
+    for folder in (index, built, scratch):
+        folder.mkdir()
+    for name in ("pyyaml", "numpy", "lupa", "pyzmq"):
+        with tarfile.open(index / f"{name}-1.tar.gz", "w:gz") as archive:
+            archive.add(write_package(scratch / f"{name}-1", name), f"{name}-1")
+    for name in ("plotly", "hiredis"):
+        subprocess.run(
+            [sys.executable, "-c", f"import backend; backend.build_wheel({str(index)!r})"],
+            cwd=write_package(scratch / f"{name}-1", name),
+            env=os.environ | {"BUILT": str(scratch)},
+            check=True,
+        )
+    project = write_package(tmp_path / "project", "project", PROJECT)
+    (project / "constraints.txt").touch()
+    venv.create(tmp_path / "venv", with_pip=True)
+    variables = {name: value for name, value in os.environ.items() if not name.startswith("PIP_")}
+    variables |= {
+        "PIP_CONFIG_FILE": os.devnull,
+        "PIP_NO_INDEX": "1",
+        "PIP_NO_CACHE_DIR": "1",
+        "PIP_FIND_LINKS": str(index),
+        "PYTHONPATH": str(ROOT),
+        "BUILT": str(built),
+    }
+
+    def run(*extras):
+        command = [tmp_path / "venv/bin/python", "-m", "book.tools.install", *extras]
+        return subprocess.run(
+            command, cwd=project, env=variables, capture_output=True, text=True, check=False
+        )
+
+    return run
+
+
+@pytest.mark.slow
+def test_packages_without_wheels_are_never_compiled(install, tmp_path):
+    refused = install("required")
+    assert refused.returncode == 1
+    assert "pyzmq" in refused.stderr
+    assert "make book PYTHON=" in refused.stderr.splitlines()[-1]
+
+    done = install()
+    assert done.returncode == 0, done.stderr
+    assert re.findall(r"(?m)^(\S+) has no wheel", done.stdout) == ["numpy", "lupa", "PyYAML"]
+    installed = {path.name.partition("-")[0] for path in tmp_path.glob("venv/**/*-1.dist-info")}
+    assert installed == {"project", "plotly", "hiredis", "pyyaml"}
+    assert {path.name for path in (tmp_path / "built").iterdir()} == {"project", "pyyaml"}
+    assert (tmp_path / "built" / "pyyaml").read_text(encoding="utf-8") == "0"
+
+
+def dry_run(*arguments, path=None):
+    """Return the commands that `make` would run."""
+    variables = {"PATH": str(path or os.environ["PATH"])}
+    command = [shutil.which("make"), "--dry-run", "--no-print-directory", *arguments]
+    return subprocess.run(
+        command, cwd=ROOT, env=variables, capture_output=True, text=True, check=True
+    ).stdout
+
+
+needs_make = pytest.mark.skipif(shutil.which("make") is None, reason="make is not installed")
+
+
+@needs_make
+@pytest.mark.parametrize(
+    ("pythons", "chosen"),
+    [
+        ({"python3": 15, "python3.12": 12}, "python3.12"),
+        ({"python3": 13, "python3.14": 14}, "python3"),
+        ({"python3": 16}, "python3"),
+        ({"python3": 9, "python3.15": 15}, "python3.15"),
+        ({"python3": 10}, ""),
+    ],
+)
+def test_make_prefers_a_python_that_has_all_wheels(tmp_path, pythons, chosen):
+    for name, minor in pythons.items():
+        setup = f"import sys, venv, ensurepip; sys.version_info = (3, {minor}, 0)"
+        script = f'#!/bin/sh\nexec "{sys.executable}" -c "{setup}; $2"\n'
+        (tmp_path / name).write_text(script, encoding="utf-8")
+        (tmp_path / name).chmod(0o755)
+    commands = dry_run("venv", f"VENV={tmp_path}/new", path=tmp_path)
+    assert f'if [ -z "{chosen}" ]' in commands
+
+
+@needs_make
+def test_the_website_tests_have_a_target_of_their_own():
+    assert "--ignore=tests/website" in dry_run("test", "PYTHON=python3")
+    assert "--ignore" not in dry_run("test", "PYTHON=python3", "TESTS=tests/website")
+    for target in ("test-website", "test-all"):
+        [command] = re.findall(
+            r"pytest .*\\\n.* tests/website\n", dry_run(target, "PYTHON=python3")
+        )
+        assert "--turn" not in command
