@@ -18,6 +18,8 @@ parse:
     - substitution
     - tasklist
 
+# The only place for the repository's address: the GitHub and Binder links and the clone command of
+# book/how-to-run.md follow it.
 repository:
   url: https://github.com/redislab/redislab
   branch: main

@@ -2,6 +2,7 @@
 
 A line `<!-- insert: NAME -->` in a page gives way to one of these:
 
+- `clone`: the commands that clone the repository, from the address in `_config.yml`.
 - `failover`: a recording of a master that is killed and replaced. The run is made for the build,
   and where the website's labs run, its reader kills the master.
 - `lessons`: a table of the lessons, how long each takes, and what it assumes. Each lesson says so
@@ -22,6 +23,7 @@ from itertools import groupby
 from pathlib import Path
 
 import nbformat
+import yaml
 
 import redislab
 from book.tools.lessons import Lesson, LessonError
@@ -38,8 +40,8 @@ _LINK = re.compile(r"\[([^\]]*)\]\([^)]*\)")
 def filled(text: str, page: str, lessons: Sequence[Lesson], folder: Path) -> str:
     """Return the text of a page with everything that it asks for.
 
-    `folder` is where a recording is kept for the next build. Raises LessonError for an insert that
-    does not exist.
+    `folder` is the project's `_build`, where a recording is kept for the next build. Raises
+    LessonError for an insert that does not exist.
     """
 
     def insert(found: re.Match[str]) -> str:
@@ -62,6 +64,11 @@ def first_lab(folder: Path) -> dict[str, object]:
     assert isinstance(opens, int)
     scenario, time = recording.meta.get("scenario", ""), recording.frames[opens].time
     return {"kind": recording.kind, "scenario": scenario, "time": time}
+
+
+def _clone(_lessons: Sequence[Lesson], folder: Path) -> str:
+    config = yaml.safe_load((folder.parent / "_config.yml").read_text(encoding="utf-8"))
+    return f"```console\n$ git clone {config['repository']['url']} redislab\n$ cd redislab\n```"
 
 
 def _failover(_lessons: Sequence[Lesson], folder: Path) -> str:
@@ -125,6 +132,7 @@ def _sheets(_all: Sequence[Lesson], _folder: Path) -> str:
 
 
 _MAKERS: dict[str, Callable[[Sequence[Lesson], Path], str]] = {
+    "clone": _clone,
     "failover": _failover,
     "lessons": _lessons,
     "sheets": _sheets,

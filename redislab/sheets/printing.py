@@ -43,7 +43,9 @@ def page(entry: Entry, sheet: Sheet, notebook: Notebook) -> str:
     try:
         import mistune
     except ImportError:
-        raise PrintingError('to print, run: pip install "redislab[book]"') from None
+        raise PrintingError(
+            'to print, run this in your clone of redislab: pip install -e ".[book]"'
+        ) from None
     render: Any = mistune.html
     is_for_students = "edition_for" not in notebook["metadata"]["redislab"]
     who = html.escape(sheet.student)

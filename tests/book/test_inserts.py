@@ -27,6 +27,15 @@ def test_the_table_of_lessons_says_what_each_one_takes_and_needs():
         assert bool(needs) == bool(minutes), lesson.name
 
 
+def test_the_clone_command_follows_the_configured_address(tmp_path):
+    config = "repository:\n  url: https://example.org/me/fork\n"
+    (tmp_path / "_config.yml").write_text(config, encoding="utf-8")
+    page = (ROOT / "book" / "how-to-run.md").read_text(encoding="utf-8")
+    lines = filled(page, "book/how-to-run", [], tmp_path / "_build").splitlines()
+    clones = {line for line in lines if "git clone" in line}
+    assert {line.split()[3] for line in clones} == {"https://example.org/me/fork"}
+
+
 def test_an_unknown_insert_is_named_with_its_page():
     with pytest.raises(LessonError, match=r"book/about\.md asks for the insert 'picture'"):
         filled("# About\n\n<!-- insert: picture -->\n", "book/about", [], ROOT)
