@@ -40,6 +40,8 @@ def close_client(client: AnyClient) -> None:
         return
     if isinstance(client, redis.asyncio.RedisCluster):
         client._initialize = True  # as after `aclose`, or it complains when it is collected
+        manager: Any = client.nodes_manager
+        manager.default_node = None  # the same for redis-py 8.2
     for connection in connections_of(client):
         writer = connection._writer
         if writer is not None and not writer._loop.is_closed():

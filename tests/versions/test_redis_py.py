@@ -32,6 +32,16 @@ with SingleLab(world="sim") as lab:
     lab.after(3, lab.restart)
     assert lab.run(client.ping())
 """,
+    "an asyncio cluster client that its lab closes": """
+import gc
+
+from redislab import ClusterLab
+
+with ClusterLab(world="live", replicas=0) as lab:
+    assert lab.run(lab.async_client().set("b", 1))
+del lab
+gc.collect()
+""",
     "cluster clients across a failover": """
 import asyncio
 
