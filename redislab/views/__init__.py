@@ -14,7 +14,9 @@ and on from there, `script.py` is the same for views with logic of their own, an
 live view of a recording. `labs.py` says which view shows which lab.
 """
 
+import sys
 from importlib import import_module
+from types import ModuleType
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
@@ -135,3 +137,18 @@ def __getattr__(name: str) -> Any:
     if home is None:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     return getattr(import_module(f"redislab.views.{home}"), name)
+
+
+class _Package(ModuleType):
+    """Keeps an imported submodule from replacing the public function of the same name."""
+
+    def __setattr__(self, name: str, value: object) -> None:
+        if name in _HOMES and isinstance(value, ModuleType):
+            # `redislab.views.failover.record_failover` keeps working as an attribute.
+            public = {key: item for key, item in vars(value).items() if not key.startswith("_")}
+            value = __getattr__(name)
+            vars(value).update(public)
+        super().__setattr__(name, value)
+
+
+sys.modules[__name__].__class__ = _Package
