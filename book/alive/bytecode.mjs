@@ -26,8 +26,8 @@ with ZipFile("/source.zip") as source, ZipFile("/target.zip", "w", zipfile.ZIP_S
         if name.endswith("/"):
             continue
         data = source.read(name)
-        if name.endswith(".py"):
-            level = 0 if name.startswith("redislab") else 2
+        if name.endswith(".py") and not name.startswith("notebooks/"):
+            level = 0 if name.startswith(("redislab/", "book/")) else 2
             code = compile(data, name, "exec", dont_inherit=True, optimize=level)
             name, data = name + "c", HEAD + marshal.dumps(code)
         target.writestr(ZipInfo(name), data)

@@ -1,205 +1,175 @@
 // Runs the cells of a lesson in the page's worker, in their order, and lets a reader change them.
 // `cells.js` puts the buttons there, and loads this when one of them is pressed.
-//
-// What a reader has changed is kept in the browser under the name of the page, as `progress.js` keeps
-// answers, and goes when the lesson is started over.
+
+import { OutputArea } from "./outputs.mjs";
+import { plan } from "./plan.mjs";
 
 let labs; // the exports of page.mjs
 let about; // what alive.json has
 let base;
-let cells = [];
+let lesson; // {cells, folder, small}, from cells.js
+let worker = null; // the one that is set up for cells
+const history = new Map(); // see plan.mjs
 let heard = null; // what hears the messages of the cell that runs
+let report = () => {}; // shows the progress of the run that is under way
+let isStopped = false;
 let editor = null;
 let questions = 0;
 const asked = new Map(); // questions about code whose answers are on their way
 
-/** Say where the files are, and which cells there are: {element, code, parameters, solution}. */
-export function begin(found, address, module, list) {
-  [about, base, labs] = [found, address, module];
-  cells = list.map((cell, at) => ({ ...cell, number: at + 1, ran: null, kept: [] }));
-  return cells;
+/**
+ * Say where the files are, and which lesson this is: its cells, its folder, and whether to take the small start.
+ *
+ * A cell is {element, number, original, code, role, parameters, needsMachine, refresh()}, and gets its `output` here.
+ */
+export function begin(found, address, module, page) {
+  [about, base, labs, lesson] = [found, address, module, page];
+  for (const cell of lesson.cells) {
+    cell.output = new OutputArea(cell.element, cell.original, { base, showView: labs.show });
+  }
 }
 
-const make = (tag, properties = {}, ...children) => {
-  const made = Object.assign(document.createElement(tag), properties);
-  made.append(...children);
-  return made;
-};
+// ---- talking to Python -----------------------------------------------------------------------
 
-// ---- running ---------------------------------------------------------------------------------
+function send(request) {
+  const running = labs.prepare({ small: lesson.small });
+  if (running !== worker) {
+    worker = running;
+    worker.addEventListener("message", ({ data }) => {
+      if (data.type === "loading") report(`Loading Python: ${Math.floor((100 * data.loaded) / data.total)}%`);
+    });
+    const charts = { address: new URL(about.files.charts, base).href, modules: about.chartModules };
+    labs.ask({ view: "cells", do: "set up", folder: lesson.folder, charts }, hear);
+  }
+  labs.ask({ view: "cells", ...request }, hear);
+}
 
 function hear(message) {
   if (message.number) {
     asked.get(message.number)?.(message);
     asked.delete(message.number);
-  } else heard?.(message);
+    return;
+  }
+  heard?.(message);
+  if (message.type === "failed" && !message.view) { // Python itself has ended
+    for (const answer of asked.values()) answer(message);
+    asked.clear();
+    forget();
+  }
 }
 
-const send = (request) => labs.ask({ view: "cells", ...request }, hear);
-
+// The answer has the type "failed" if there is none.
 const question = (request) => new Promise((resolve) => {
   asked.set(questions += 1, resolve);
   send({ ...request, number: questions });
 });
 
-/**
- * Run a cell, and before it those above that have not run since they were changed.
- *
- * An exercise needs only some of those above it, and none of the other solutions. say(text, share) tells how far
- * it is.
- * Returns whether all went well.
- */
-export async function run(cell, say) {
-  let before = cells.filter((one) => one.number < cell.number && !one.solution);
-  if (cell.solution) {
-    const needs = await question({ do: "needs", source: cell.code, before: before.map(({ code }) => code) });
-    before = needs.cells.map((at) => before[at]);
+function forget() {
+  history.clear();
+  for (const cell of lesson.cells) {
+    cell.output.release();
+    cell.refresh();
   }
-  before = before.filter((one) => one.ran !== one.code);
-  for (const [at, one] of before.entries()) {
-    say(`Running what comes before: cell ${at + 1} of ${before.length}`, at / (before.length + 1));
-    if (!(await runOne(one, () => {}))) {
-      say("A cell above went wrong, so this one did not run. ");
-      one.element.scrollIntoView({ block: "center" });
-      return false;
-    }
-  }
-  say("Running", before.length / (before.length + 1));
-  return runOne(cell, say);
 }
 
-function runOne(cell, say) {
-  const output = outputOf(cell);
-  let fresh = false;
-  const renew = () => { // what was there stays until something new comes
-    if (fresh) return;
-    fresh = true;
-    for (const end of cell.kept.splice(0)) end();
-    output.replaceChildren(...output.querySelectorAll(":scope > .lab-cover"));
-  };
+// ---- running ---------------------------------------------------------------------------------
+
+/**
+ * Run a cell, and before it what it builds on. say(text, share) shows the progress.
+ *
+ * Returns the cell that failed, or null.
+ */
+export async function run(cell, say) {
+  isStopped = false;
+  report = say;
+  try {
+    const required = await prerequisites(cell);
+    if (isStopped) return null;
+    const { restart, before } = plan(cell, required, history);
+    if (restart) {
+      forget();
+      send({ do: "restart" });
+    }
+    const queue = [...before, cell];
+    for (const [at, one] of queue.entries()) {
+      const words = queue.length > 1 ? `Running cell ${at + 1} of ${queue.length}` : "Running";
+      say(words, at / queue.length);
+      const outcome = await runOne(one, () => say(words));
+      if (isStopped) return null;
+      if (outcome === "failed") return one;
+    }
+    return null;
+  } finally {
+    report = () => {};
+  }
+}
+
+// The book's cells build on all above them, as in the notebook. A reader's answer only waits for those it uses.
+async function prerequisites(cell) {
+  const above = lesson.cells.filter((one) => one.number < cell.number && one.role !== "answer");
+  if (cell.role !== "answer") return above;
+  const candidates = above.filter((one) => one.role === "lesson");
+  const needs = await question({ do: "needs", source: cell.code, before: candidates.map(({ code }) => code) });
+  return needs.cells?.map((at) => candidates[at]) ?? candidates;
+}
+
+async function runOne(cell, resumed) {
+  const { code, output } = cell;
+  output.begin(code);
+  const outcome = cell.needsMachine && code === cell.original ? "needs-machine" : await execute(cell, resumed);
+  if (outcome === "ok") output.accept();
+  else output.reject();
+  if (outcome === "needs-machine") output.showNeedsMachine();
+  if (outcome !== "ended") history.set(cell, outcome === "failed" ? null : code);
+  cell.refresh();
+  return outcome === "ended" ? "failed" : outcome;
+}
+
+// Resolves to an outcome of cells.py, or to "ended" if Python has, when all of the output is drawn.
+function execute(cell, resumed) {
   let drawn = Promise.resolve();
+  const draw = (step) => {
+    drawn = drawn.then(step).then(cell.refresh).catch((failure) => console.error(failure));
+  };
   return new Promise((resolve) => {
-    const done = (well) => {
+    const done = (outcome) => {
       heard = null;
-      cell.ran = well ? cell.code : null;
-      drawn.then(() => resolve(well));
+      drawn.then(() => resolve(outcome));
     };
     heard = (message) => {
       if (message.type === "output") {
-        renew();
-        drawn = drawn.then(() => show(cell, output, message)).catch((failure) => console.error(failure));
-      } else if (message.type === "done") {
-        renew();
-        done(message.well);
-      } else if (message.type === "failed") {
-        renew();
-        showError(output, { title: "Python has stopped", text: message.text, hint: "" });
-        forget();
-        done(false);
-      } else if (message.type === "loading") say(`Loading Python: ${Math.floor((100 * message.loaded) / message.total)}%`, 0);
+        resumed();
+        draw(() => cell.output.add(message));
+      } else if (message.type === "status") report(message.text);
+      else if (message.type === "done") done(message.outcome);
+      else if (message.type === "failed") {
+        const title = isStopped ? "You stopped this cell." : "Python has stopped.";
+        draw(() => cell.output.showError(title, isStopped ? "" : message.text));
+        done(message.view ? "failed" : "ended");
+      }
     };
-    send({
-      do: "run", cell: cell.number, source: cell.code, parameters: cell.parameters,
-      charts: new URL(about.files.charts, base).href,
-    });
+    send({ do: "run", cell: cell.number, source: cell.code, parameters: cell.parameters });
   });
 }
 
 /** End Python, with whatever runs: the only way to end a cell that does not end by itself. */
 export function stop() {
+  isStopped = true;
   labs.stop("it was stopped");
-}
-
-// A new Python knows nothing of what the old one did.
-function forget() {
-  for (const cell of cells) cell.ran = null;
-}
-
-// ---- what a cell shows -----------------------------------------------------------------------
-
-function outputOf(cell) {
-  let output = cell.element.querySelector(".cell_output");
-  if (!output) {
-    output = make("div", { className: "cell_output docutils container" });
-    (cell.element.querySelector(":scope > details") ?? cell.element).append(output);
-  }
-  return output;
-}
-
-async function show(cell, output, message) {
-  const place = make("div", { className: "output" });
-  const cover = output.querySelector(":scope > .lab-cover");
-  const put = () => output.insertBefore(place, cover);
-  if (message.kind === "text") {
-    const last = output.querySelector(":scope > .output:last-of-type");
-    if (last?.dataset.stream === message.stream) {
-      last.querySelector("pre").append(message.text);
-      return;
-    }
-    place.dataset.stream = message.stream;
-    place.classList.add("stream");
-    place.append(make("div", { className: "highlight" }, make("pre", {}, message.text)));
-    put();
-  } else if (message.kind === "error") {
-    showError(output, message);
-  } else if (message.kind === "chart") {
-    const { data, layout } = JSON.parse(message.figure);
-    const words = layout.meta?.alt ?? layout.title?.text ?? "a chart";
-    const chart = make("div", { className: "lab-chart" }, make("script", {
-      type: "application/json", textContent: JSON.stringify({ data, layout }),
-    }));
-    chart.setAttribute("role", "img");
-    chart.setAttribute("aria-label", words);
-    chart.style.height = `${layout.height ?? 420}px`;
-    place.append(chart);
-    put();
-    await window.drawCharts();
-  } else if (message.kind === "view") {
-    const anchor = make("div");
-    place.append(anchor);
-    place.classList.add("lab-cell-view");
-    put();
-    cell.kept.push(await labs.show(anchor, message.name, message.opening));
-  } else {
-    place.classList.add("text_html");
-    place.innerHTML = message.html;
-    put();
-    const views = await import(new URL("../_static/redislab/redislab-view.js", base).href);
-    await views.mountAll(place);
-  }
-}
-
-function showError(output, { title, text, hint }) {
-  const box = make("div", { className: "output lab-error" }, make("strong", { textContent: title }));
-  if (text) box.append(make("pre", { textContent: text }));
-  if (hint) {
-    const link = make("a", { href: new URL("../book/how-to-run.html", base).href, textContent: "How to run the lessons" });
-    box.append(make("p", {}, `${hint} `, link));
-  }
-  box.setAttribute("role", "alert");
-  output.insertBefore(box, output.querySelector(":scope > .lab-cover"));
 }
 
 // ---- changing --------------------------------------------------------------------------------
 
-/** Let a reader change a cell. changed(code) is told of each change; run() is what Ctrl+Enter does. */
-export async function change(cell, changed, runs) {
+/** Put an editor into an element. changed(code) is told of each change; runs() is what Ctrl+Enter does. */
+export async function change(cell, place, changed, runs) {
+  labs.prepare({ small: lesson.small }); // it loads while the reader types
   editor ??= import(new URL(about.editor, base).href);
   const { edit } = await editor;
-  const code = cell.element.querySelector(".cell_input .highlight") ?? cell.element.querySelector(".cell_input");
-  const place = make("div", { className: "lab-editor" });
-  place.addEventListener("keydown", (event) => event.stopPropagation()); // the page has keys of its own, such as /
-  code.after(place);
-  code.hidden = true;
-  cell.element.querySelectorAll("details").forEach((one) => { one.open = true; });
   return edit(place, {
     text: cell.code,
     label: `Code of cell ${cell.number}. Escape and then Tab leaves it.`,
-    changed: (text) => {
-      cell.code = text;
-      changed(text);
-    },
+    changed,
     run: runs,
-    names: (before) => question({ do: "complete", before }),
+    names: async (before) => ({ names: [], ...(await question({ do: "complete", before })) }),
   });
 }

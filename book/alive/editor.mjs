@@ -24,7 +24,7 @@ const tab = {
  *
  * text: the code. label: for readers who cannot see it. changed(text): is told of each change. run: what
  * Ctrl+Enter does. names(before): a promise of what could follow, {start, names: [{label, info, type}]}.
- * Returns {text(), focus(), set(text)}.
+ * Returns {focus()}.
  */
 export function edit(element, { text, label, changed, run, names }) {
   const complete = async (context) => {
@@ -52,9 +52,5 @@ export function edit(element, { text, label, changed, run, names }) {
       ],
     }),
   });
-  return {
-    text: () => view.state.doc.toString(),
-    focus: () => view.focus(),
-    set: (code) => view.dispatch({ changes: { from: 0, to: view.state.doc.length, insert: code } }),
-  };
+  return { focus: () => view.focus() };
 }

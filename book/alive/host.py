@@ -19,13 +19,12 @@ Nothing here needs a browser, and the tests run it with CPython as well.
 from __future__ import annotations
 
 import json
-import sys
+import traceback
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any
 
 if TYPE_CHECKING:
-    from redislab_cells import Cells
-
+    from book.alive.cells import Cells
     from redislab.views.channel import Channel
     from redislab.views.display import View
 
@@ -34,6 +33,10 @@ Answer = Awaitable[None] | None
 Wanted = tuple[str, str, float]  # the kind of a recording, its scenario as JSON, a time in seconds
 
 REQUESTS: dict[str, Callable[[Message], Answer]] = {}
+REHEARSED = frozenset({"hello", "press", "set", "step", "pick"})
+"""The commands that `prepare` tries on the first page's lab, so that their imports are there."""
+REHEARSAL_SECONDS = 4.0
+"""How much time passes after each of them: enough for a failover."""
 
 
 def post(_text: str) -> None:
@@ -76,14 +79,23 @@ async def _finish(message: Message, answer: Awaitable[None]) -> None:
 
 
 def _fail(message: Message, failure: Exception) -> None:
-    said = " ".join(f"{type(failure).__name__}: {failure}".split())
-    say(type="failed", view=message.get("view"), text=said)
+    from redislab.views.errors import describe
+
+    traceback.print_exception(failure)  # to the browser's console, for a bug report
+    say(
+        type="failed",
+        view=message.get("view"),
+        number=message.get("number"),
+        text=describe(failure),
+    )
 
 
 def is_at_hand(text: str) -> bool:
     """Whether a request needs no modules but those that Python starts with: the first page's."""
     message = json.loads(text)
-    return message["do"] in {"tell", "close"} or message.get("kind") == "failover"
+    if message["do"] == "tell":
+        return message["message"].get("type") in REHEARSED
+    return message["do"] == "close" or message.get("kind") == "failover"
 
 
 # -- views ---------------------------------------------------------------------------------------
@@ -138,16 +150,20 @@ def prepare(kind: str, scenario: str, time: float) -> None:
 
     On another one everything is done once that its readers may do: what that imports is there then.
     """
+    import redislab.views.errors  # noqa: F401 - `_fail` needs it
     from redislab.views.alive import revive
     from redislab.views.channel import Channel
 
     tried = revive(kind, scenario, time)
     channel = Channel(tried, lambda _: None)
     channel.opening()
-    for row in tried.panel.rows:
-        for control in row:
-            if control.kind == "button":
-                channel.take({"type": "press", "control": control.name})
+    channel.take({"type": "hello"})
+    buttons = [control for row in tried.panel.rows for control in row if control.kind == "button"]
+    presses = [{"type": "press", "control": control.name} for control in buttons]
+    picks = [{"type": "pick", "target": name} for name in tried.watch.lab.nodes]
+    for command in (*presses, *picks, *presses):
+        channel.take(command)
+        tried.pass_time(REHEARSAL_SECONDS)
     tried.close()
     tried.watch.lab.close()
     _ready[kind, scenario, round(time, 6)] = revive(kind, scenario, time)
@@ -162,44 +178,51 @@ def notebook() -> Cells:
     """The cells of the page, once one of them is to run."""
     global _notebook  # noqa: PLW0603 - a page has one
     if _notebook is None:
-        from redislab_cells import Cells
-
-        from redislab.labs import registry
+        from book.alive.cells import Cells
 
         _notebook = Cells(lambda **message: say(view="cells", **message), share)
-        registry.follow(lambda: notebook().place)
     return _notebook
+
+
+@request("set up")
+def set_up_cells(message: Message) -> None:
+    """Prepare a new worker for cells: {"folder", "charts"}, as `browser.set_up` takes them."""
+    from book.alive.browser import set_up
+
+    def report(text: str) -> None:
+        say(type="status", view="cells", text=text)
+
+    set_up(message["folder"], message["charts"], report)
+
+
+@request("restart")
+def restart_cells(_message: Message) -> None:
+    """Forget what the cells have left, so that the lesson can run from the top."""
+    notebook().restart()
 
 
 @request("run")
 async def run_cell(message: Message) -> None:
-    """Run a cell: {"cell": its number, "source", "parameters": whether it sets the lesson's}.
-
-    "charts" is the address of plotly's package, which is loaded when a cell imports it.
-    """
-    import redislab_cells
-
-    if sys.platform == "emscripten" and not any(
-        isinstance(finder, redislab_cells.Charts) for finder in sys.meta_path
-    ):
-        sys.meta_path.insert(0, redislab_cells.Charts(message["charts"]))
-    well = await notebook().run(
+    """Run a cell: {"cell": its number, "source", "parameters": whether it sets the lesson's}."""
+    outcome = await notebook().run(
         message["cell"], message["source"], parameters=message.get("parameters", False)
     )
-    say(type="done", view="cells", cell=message["cell"], well=well)
+    say(type="done", view="cells", cell=message["cell"], outcome=outcome)
 
 
 @request("complete")
 def complete_name(message: Message) -> None:
     """Tell what could follow: {"before": the text before the cursor, "number": of the question}."""
-    start, names = notebook().complete(message["before"])
+    from book.alive.completion import complete
+
+    start, names = complete(notebook().names, message["before"])
     say(type="names", view="cells", number=message["number"], start=start, names=names)
 
 
 @request("needs")
 def name_needs(message: Message) -> None:
-    """Tell which cells an exercise needs: {"source", "before": those above it, "number"}."""
-    from redislab_cells import needed
+    """Tell which cells an answer needs: {"source", "before": those above it, "number"}."""
+    from book.alive.syntax import needed
 
     found = needed(message["source"], message["before"])
     say(type="needs", view="cells", number=message["number"], cells=found)

@@ -3,8 +3,8 @@
 //
 //   node snapshot.mjs PYODIDE LIBRARY.zip REDISLAB.zip FIRST.json TARGET.bin
 //
-// FIRST.json is {kind, scenario, time} of that lab. TARGET.json gets the names of all modules that are
-// imported then. Pyodide knows how to save and load its memory, but does not
+// FIRST.json is {kind, scenario, time} of that lab. TARGET.json gets the names of all modules that were
+// imported until then. Pyodide knows how to save and load its memory, but does not
 // promise to: `worker.mjs` starts from bytecode where that fails, and the version of Pyodide is pinned.
 import { readFileSync, writeFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
@@ -21,17 +21,31 @@ pyodide.globals.set("first", readFileSync(first, "utf8"));
 const modules = pyodide.runPython(`
 import gc, json, linecache, re, sys, zipimport
 sys.path.insert(0, "/redislab.zip")
-import redislab_host
-redislab_host.prepare(**json.loads(first))
+
+class Requests:
+    """Records every import, for sys.modules lacks the modules that were taken out of it again."""
+    names = set()
+    def find_spec(name, path=None, target=None):
+        Requests.names.add(name)
+
+sys.meta_path.insert(0, Requests)
+from book.alive import host
+host.prepare(**json.loads(first))
+sys.meta_path.remove(Requests)
 del first
 # Files are no part of the memory: forget what was read of them.
 linecache.clearcache()
 re.purge()
 sys.path_importer_cache.clear()
 zipimport._zip_directory_cache.clear()
+if "importlib.metadata" in sys.modules:  # it keeps the archives on sys.path open
+    sys.modules["importlib.metadata"].FastPath.__new__.cache_clear()
 gc.collect()
-json.dumps(sorted(sys.modules))
+json.dumps(sorted({*sys.modules, *Requests.names}))
 `);
+// A file that is open now would be a bad descriptor in the browser.
+const open = pyodide.FS.streams.filter((stream) => stream?.fd > 2 && pyodide.FS.isFile(stream.node.mode));
+if (open.length) throw new Error(`files are still open: ${open.map(({ path }) => path).join(", ")}`);
 writeFileSync(target.replace(/\.bin$/, ".json"), modules);
 
 // What is free still holds what was there, and zeros pack better. Python keeps small blocks in pools of

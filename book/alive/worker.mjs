@@ -119,7 +119,7 @@ self.onmessage = ({ data }) => {
   if (!ready) {
     ({ files, sizes } = data);
     ready = start(data).then((python) => {
-      const host = python.pyimport("redislab_host");
+      const host = python.pyimport("book.alive.host");
       host.post = (text) => self.postMessage(text);
       return { host, python };
     });

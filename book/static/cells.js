@@ -29,112 +29,180 @@
     }
   }
 
+  function roleOf(element) {
+    if (element.classList.contains("lab-answer")) return "answer";
+    return element.classList.contains("tag_hide-cell") ? "solution" : "lesson";
+  }
+
+  // `place` is the key under which a reader's edit is stored.
   function found() {
-    return [...document.querySelectorAll(".bd-article .cell")].flatMap((element) => {
+    return [...document.querySelectorAll(".bd-article .cell:has(.cell_input)")].map((element, at) => {
       const input = element.querySelector(".cell_input");
-      if (!input) return [];
       const original = input.querySelector("pre").textContent.replace(/\n$/, "");
-      const place = element.classList.contains("lab-answer")
-        ? `answer ${element.closest("section").id}` : original;
-      return [{
-        element, input, original, place, code: kept()[place] ?? original,
+      const role = roleOf(element);
+      const place = role === "answer" ? `answer ${element.closest("section").id}` : original;
+      return {
+        element, input, original, place, role, number: at + 1, code: kept()[place] ?? original,
         parameters: element.matches(".tag_parameters, .tag_injected-parameters"),
-        solution: element.classList.contains("tag_hide-cell") || element.classList.contains("lab-answer"),
-      }];
+        needsMachine: element.classList.contains("tag_needs-machine"),
+      };
     });
   }
 
   let loading = null;
-  function begin(list) {
+  function begin(cells) {
     const { address, whatThereIs, load, onSmallLine } = window.redislabLabs;
     loading ??= whatThereIs().then(async (about) => {
-      const [labs, cells] = await Promise.all([load(about), import(new URL(about.cells, address).href)]);
-      labs.prepare({ small: onSmallLine() });
-      return { module: cells, cells: cells.begin(about, address.href, labs, list) };
+      const [labs, module] = await Promise.all([load(about), import(new URL(about.cells, address).href)]);
+      module.begin(about, address.href, labs, { cells, folder: here.replace(/\/[^/]*$/, ""), small: onSmallLine() });
+      return module;
     });
     return loading;
   }
 
-  let running = false;
-  function addBar(list, at) {
-    const { input, original, place } = list[at];
+  const store = (place, code) => document.dispatchEvent(new CustomEvent("redislab:code", { detail: { place, code } }));
+
+  // A remark between code and output, for when the one has not produced the other.
+  function addStaleNote({ element, role }) {
+    const note = make("p", { className: "lab-note lab-stale", hidden: true });
+    const folded = element.querySelector(":scope > details.above-input");
+    (role !== "solution" && folded ? folded : element.querySelector(".cell_input")).after(note);
+    return note;
+  }
+
+  const NOT_LOADED = "This could not be loaded. Check your connection and reload the page.";
+  let running = null;
+
+  function addBar(cells, cell) {
+    const { element, input, original, place } = cell;
     const said = make("span");
     said.setAttribute("role", "status");
     const bar = make("progress", { max: 1, hidden: true });
+    bar.setAttribute("aria-label", "Progress of the run");
     const say = (text, share) => {
-      said.textContent = text;
+      if (said.textContent !== text) said.textContent = text;
       if (share !== undefined) bar.value = share;
     };
 
     async function runIt() {
-      if (running) return;
-      running = true;
-      const { module, cells } = await begin(list);
+      if (running) {
+        if (running !== cell) say("Another cell is still running.");
+        return;
+      }
+      running = cell;
       run.textContent = "Stop";
       bar.hidden = false;
       say("Starting Python", 0);
-      let well = false;
+      let result = "";
       try {
-        well = await module.run(cells[at], say);
+        const failed = await (await begin(cells)).run(cell, say);
+        if (failed && failed !== cell) {
+          result = "A cell above failed, so this one did not run.";
+          failed.element.querySelectorAll("details").forEach((one) => { one.open = true; });
+          failed.element.querySelector(".lab-error")?.scrollIntoView({ block: "center" });
+        }
       } catch (failure) {
-        say(`That does not run here: ${failure.message}`);
+        console.error(failure);
+        result = NOT_LOADED;
       }
-      running = false;
+      running = null;
       run.textContent = "Run";
       bar.hidden = true;
-      if (well) say("");
-      else if (said.textContent === "Running") say("");
+      for (const other of cells) other.say("");
+      say(result);
     }
-    async function stopIt() {
-      (await begin(list)).module.stop();
-    }
-    const run = press("Run", () => (run.textContent === "Stop" ? stopIt() : runIt()));
+    const run = press("Run", async () => (running === cell ? (await begin(cells)).stop() : runIt()));
 
-    let editor = null;
+    // The book's code keeps its colors, so an edit from an earlier visit is displayed in a copy.
+    const printed = input.querySelector(".highlight");
     const changed = (code) => {
-      again.hidden = take.hidden = code === original;
-      document.dispatchEvent(new CustomEvent("redislab:code", {
-        detail: { place, code: code === original ? null : code },
-      }));
+      cell.code = code;
+      store(place, code === original ? null : code);
+      cell.refresh();
+    };
+    let draft = null; // what is displayed instead of `printed`
+    const display = (replacement) => {
+      draft?.remove();
+      draft = replacement;
+      if (draft) printed.after(draft);
+      printed.hidden = Boolean(draft);
+      edit.hidden = Boolean(draft?.matches(".lab-editor"));
+      cell.refresh();
     };
     const edit = press(original ? "Edit" : "Write your answer", async () => {
-      edit.hidden = true;
-      const { module, cells } = await begin(list);
-      editor = await module.change(cells[at], changed, runIt);
-      editor.focus();
+      edit.disabled = true;
+      try {
+        const box = make("div", { className: "lab-editor" });
+        box.addEventListener("keydown", (event) => event.stopPropagation()); // the page has keys of its own, such as /
+        const editor = await (await begin(cells)).change(cell, box, changed, runIt);
+        element.querySelectorAll("details").forEach((one) => { one.open = true; });
+        display(box);
+        editor.focus();
+      } catch (failure) {
+        console.error(failure);
+        say(NOT_LOADED);
+      }
+      edit.disabled = false;
     });
-    const again = press("Reset", async () => {
-      if (!editor) edit.click();
-      const { cells } = await begin(list);
-      cells[at].code = original;
-      editor?.set(original);
+    const reset = press("Reset", async () => {
+      if (running === cell) (await begin(cells)).stop();
+      cell.output?.reset();
       changed(original);
+      display(null);
+      say("");
+      edit.focus({ preventScroll: true });
     });
-    const take = press("Download as notebook", () => download(list));
-    again.hidden = take.hidden = list[at].code === original;
-    input.append(make("div", { className: "lab-cell-bar" }, run, edit, again, take, bar, said));
-    if (!original) run.hidden = list[at].code === original;
-    if (!original) edit.addEventListener("click", () => { run.hidden = false; });
-    if (list[at].code !== original) {
-      input.querySelector("pre").textContent = list[at].code;
-      say("You have changed this cell.");
+    const take = press("Download as notebook", () => download(cells));
+    const note = addStaleNote(cell);
+
+    cell.say = say;
+    cell.refresh = () => {
+      const isEdited = cell.code !== original;
+      const source = cell.output?.code ?? original;
+      const isStale = source !== cell.code && Boolean(element.querySelector(".cell_output > :not(.lab-cover)"));
+      note.hidden = !isStale;
+      note.textContent = `The output below comes from ${source === original ? "the original code" : "an earlier edit"}, not from your current code.`;
+      element.classList.toggle("lab-has-stale-output", isStale);
+      run.hidden = !original && !draft;
+      take.hidden = !isEdited;
+      reset.hidden = !isEdited && !draft && !cell.output?.isChanged;
+    };
+    input.append(make("div", { className: "lab-cell-bar" }, run, edit, reset, take, bar, said));
+    const isEdited = cell.code !== original;
+    display(isEdited ? make("div", { className: "highlight lab-draft" }, make("pre", {}, cell.code)) : null);
+  }
+
+  // An edit is stored under the code that it replaces. When a new edition of the lesson changes that code, the
+  // edit has no cell any more, but it is still the reader's work.
+  function showOrphans(cells) {
+    const orphans = Object.entries(kept()).filter(([place]) => !cells.some((cell) => cell.place === place));
+    if (!orphans.length) return;
+    const box = make("details", { className: "lab-orphans" },
+      make("summary", {}, "Your edits to code that this lesson no longer has"));
+    for (const [place, code] of orphans) {
+      const entry = make("div", { className: "lab-cell-bar" }, make("pre", {}, code), press("Discard", () => {
+        store(place, null);
+        entry.remove();
+        if (!box.querySelector("pre")) box.remove();
+      }));
+      box.append(entry);
     }
+    document.querySelector(".bd-article section").append(box);
   }
 
   // The lesson as a notebook for Jupyter, with what the reader has changed.
   async function download(list) {
-    const answer = await fetch(new URL(`${here}.ipynb`, SOURCE));
-    const notebook = await answer.json();
-    const current = loading ? (await loading).cells : list;
+    const notebook = await (await fetch(new URL(`${here}.ipynb`, SOURCE))).json();
     const cells = notebook.cells.flatMap((cell) => {
       if (cell.cell_type !== "code") return [cell];
       const code = [cell.source].flat().join("");
       const at = list.findIndex(({ original }) => original && original === code.replace(/\n$/, ""));
-      const before = list[at - 1]?.original === "" && current[at - 1].code ? [current[at - 1].code] : [];
+      const before = list[at - 1]?.original === "" && list[at - 1].code ? [list[at - 1].code] : [];
       const plain = (source) => ({
         cell_type: "code", execution_count: null, metadata: {}, outputs: [], source,
       });
-      return [...before.map(plain), { ...cell, ...plain(current[at]?.code ?? code), metadata: cell.metadata }];
+      const answer = (source) => ({ ...plain(source), ...(cell.id && { id: `answer-${at}` }) });
+      return [...before.map(answer), { ...cell, ...plain(list[at]?.code ?? code), metadata: cell.metadata }];
     });
     const file = new Blob([JSON.stringify({ ...notebook, cells }, null, 1)], { type: "application/x-ipynb+json" });
     const link = make("a", { href: URL.createObjectURL(file), download: `${here.split("/").at(-1)}.ipynb` });
@@ -147,7 +215,8 @@
     const about = await window.redislabLabs?.whatThereIs();
     if (!about?.cells) return;
     addPlaceForAnswers();
-    const list = found();
-    list.forEach((_, at) => addBar(list, at));
+    const cells = found();
+    for (const cell of cells) addBar(cells, cell);
+    showOrphans(cells);
   });
 }

@@ -3,8 +3,8 @@
 // removes it. A browser that keeps nothing for pages does so for this one: all of it then lasts
 // until the page is left.
 //
-// One entry a page, so that two lessons in two tabs do not overwrite each other. Its key has the
-// site's own path, for there may be other books on the same server.
+// There is one entry a page. Its key has the site's own path, for there may be other books on the
+// same server.
 
 {
   const root = new URL(document.documentElement.dataset.content_root ?? "./", location.href);
@@ -32,10 +32,16 @@
   const page = load(here);
   let keeps = true;
 
-  function save() {
-    page.at = Date.now();
+  // Another tab may have changed the entry since this page read it, so the change is applied to what is
+  // stored now.
+  function save(change) {
+    const stored = load(here);
+    for (const entry of [page, stored]) {
+      change(entry);
+      entry.at = Date.now();
+    }
     try {
-      localStorage.setItem(PREFIX + here, JSON.stringify(page));
+      localStorage.setItem(PREFIX + here, JSON.stringify(stored));
     } catch {
       keeps = false;
     }
@@ -63,23 +69,18 @@
   document.addEventListener("redislab:answer", ({ detail }) => {
     const guess = window.redislabAnswers.get(detail);
     if (page.answers[detail] === guess) return; // it was taken from here
-    page.answers[detail] = guess;
-    save();
+    save(({ answers }) => { answers[detail] = guess; });
   });
-  for (const [event, list] of [["redislab:shown", page.shown], ["redislab:uncovered", page.uncovered]]) {
-    document.addEventListener(event, ({ detail }) => {
-      add(list, detail);
-      save();
-    });
+  for (const [event, list] of [["redislab:shown", "shown"], ["redislab:uncovered", "uncovered"]]) {
+    document.addEventListener(event, ({ detail }) => save((entry) => add(entry[list], detail)));
   }
 
   // Cells that the reader has changed: their code by where they stand (cells.js).
   window.redislabCode = page.code;
-  document.addEventListener("redislab:code", ({ detail: { place, code } }) => {
-    if (code === null) delete page.code[place];
-    else page.code[place] = code;
-    save();
-  });
+  document.addEventListener("redislab:code", ({ detail: { place, code } }) => save((entry) => {
+    if (code === null) delete entry.code[place];
+    else entry.code[place] = code;
+  }));
 
   // ---- what has been read --------------------------------------------------------------------
 
@@ -93,8 +94,7 @@
     const watcher = new IntersectionObserver((seen) => {
       if (!seen.some((one) => one.isIntersecting)) return;
       watcher.disconnect();
-      page.read = true;
-      save();
+      save((entry) => { entry.read = true; });
     });
     watcher.observe(end);
   }

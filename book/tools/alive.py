@@ -18,11 +18,11 @@ import shutil
 import subprocess
 from collections.abc import Callable, Mapping
 from importlib import metadata
-from pathlib import Path, PurePosixPath
+from pathlib import Path
 from zipfile import ZIP_STORED, ZipFile, ZipInfo
 
-import redislab
-from book.tools.editor import charts, lay_out
+from book.tools import bundle
+from book.tools.editor import lay_out
 from book.tools.inserts import first_lab
 from book.tools.node import install
 
@@ -31,9 +31,6 @@ FOLDER = "alive"
 
 LIST = "alive.json"
 """What tells the pages of the others."""
-
-PACKAGES = ("redis", "fakeredis", "sortedcontainers", "PyYAML")
-"""What the simulated world imports, as the package's own metadata say."""
 
 ALWAYS = ("_pyodide", "pyodide", "encodings", "asyncio", "importlib")
 """What Python may need before it has run a line, of which another browser may need more."""
@@ -52,10 +49,9 @@ def make(root: Path) -> Path:
     """
     ours, built = root / "book" / "alive", root / "_build" / "alive"
     first = json.dumps(first_lab(root / "_build"))
-    ends = {f"redislab_{name}.py": (ours / f"{name}.py").read_bytes() for name in ("host", "cells")}
-    source = _zip({**ends, **_own_sources()})
+    source = _zip(bundle.own_files(root))
     texts = [file.read_bytes() for file in sorted(ours.iterdir()) if file.is_file()]
-    folder = built / f"site-{_digest(source, first.encode(), *texts, *_versions())}"
+    folder = built / f"site-{_digest(source, first.encode(), *texts, *_recipe())}"
     if (folder / LIST).exists():
         return folder
     built.mkdir(parents=True, exist_ok=True)
@@ -80,14 +76,11 @@ def _python(ours: Path, built: Path) -> Path:
     script are also there as the website has them.
     """
     pyodide = built / "node_modules" / "pyodide"
-    about = [
-        (ours / "bytecode.mjs").read_bytes(),
-        (pyodide / "package.json").read_bytes(),
-        metadata.version("plotly").encode(),
-    ]
+    about = [(ours / "bytecode.mjs").read_bytes(), (pyodide / "package.json").read_bytes()]
 
     def fill(fresh: Path) -> None:
-        (built / "source.zip").write_bytes(_zip(_package_sources()))
+        libraries = bundle.installed_files(bundle.library_distributions())
+        (built / "source.zip").write_bytes(_zip(libraries))
         library = pyodide / "python_stdlib.zip"
         _node(ours / "bytecode.mjs", pyodide, library, library, built / "own.zip")
         _node(ours / "bytecode.mjs", pyodide, library, built / "source.zip", built / "more.zip")
@@ -97,9 +90,13 @@ def _python(ours: Path, built: Path) -> Path:
         _pack(fresh / "library.zip", fresh / "library.bin")
         _pack(pyodide / "pyodide.asm.mjs", fresh / "script.bin")
         _pack(pyodide / "pyodide.asm.wasm", fresh / "wasm.bin")
-        (fresh / "charts.bin").write_bytes(_packed(charts()))
+        charts = bundle.installed_files(bundle.chart_distributions())
+        (fresh / "charts.bin").write_bytes(_packed(_zip(charts)))
+        modules = {name.partition("/")[0].removesuffix(".py") for name in charts}
+        importable = sorted(filter(str.isidentifier, modules))
+        (fresh / "charts.json").write_text(json.dumps(importable), encoding="utf-8")
 
-    return _once(built / f"python-{_digest(*about, *_versions())}", fill)
+    return _once(built / f"python-{_digest(*about, *_recipe())}", fill)
 
 
 def _lay_out(ours: Path, built: Path, python: Path, folder: Path) -> None:
@@ -132,7 +129,8 @@ def _lay_out(ours: Path, built: Path, python: Path, folder: Path) -> None:
         "worker": put("worker", (ours / "worker.mjs").read_bytes(), "js"),
         "files": files,
         "sizes": sizes,
-        "versions": {package: metadata.version(package) for package in PACKAGES},
+        "versions": {name: metadata.version(name) for name in bundle.library_distributions()},
+        "chartModules": json.loads((python / "charts.json").read_text(encoding="utf-8")),
         # What Pyodide wants to know of packages: that there are none but ours.
         "lock": {"info": lock["info"], "packages": {}},
     }
@@ -148,27 +146,11 @@ def _is_for(file: str, modules: set[str]) -> bool:
     return name in modules or name.partition(".")[0] in ALWAYS or file.endswith("METADATA")
 
 
-def _own_sources() -> dict[str, bytes]:
-    folder = Path(redislab.__file__).parent
-    files = {path.relative_to(folder.parent): path for path in folder.rglob("*.py")}
-    return {name.as_posix(): path.read_bytes() for name, path in files.items()}
-
-
-def _package_sources() -> dict[str, bytes]:
-    found = {}
-    for package in PACKAGES:
-        for file in metadata.files(package) or ():
-            if file.suffix == ".py":
-                found[PurePosixPath(file).as_posix()] = Path(str(file.locate())).read_bytes()
-        # They look their own versions up, and tell them to servers.
-        version = metadata.version(package)
-        about = f"Metadata-Version: 2.1\nName: {package}\nVersion: {version}\n"
-        found[f"{package}-{version}.dist-info/METADATA"] = about.encode()
-    return found
-
-
-def _versions() -> list[bytes]:
-    return [f"{package}=={metadata.version(package)}".encode() for package in PACKAGES]
+def _recipe() -> list[bytes]:
+    """Return what decides the content of the files besides our own sources."""
+    tools = [Path(__file__).with_name(f"{name}.py") for name in ("alive", "bundle", "editor")]
+    versions = [f"{name}=={metadata.version(name)}" for name in bundle.distributions()]
+    return [tool.read_bytes() for tool in tools] + [version.encode() for version in versions]
 
 
 def _digest(*parts: bytes) -> str:

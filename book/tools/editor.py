@@ -1,26 +1,18 @@
-"""What the cells of a page need beside the labs: the editor, and plotly's package for Python.
+"""Publish the JavaScript modules of the page's cells and their editor, with what they import.
 
 The editor is CodeMirror, which npm fetches. Its modules ask for each other by the names of their
-packages, which only a bundler understands; here those names give way to the names of files.
-plotly is a third as large as all the rest, so it is a file of its own, which the worker fetches
-when a cell imports it.
+packages, which only a bundler understands, and ours ask for files that are published under other
+names. Here both give way to the published names.
 """
 
-import io
 import json
 import re
 from collections.abc import Callable
-from importlib import metadata
 from pathlib import Path
-from zipfile import ZIP_STORED, ZipFile, ZipInfo
 
 Put = Callable[[str, bytes, str], str]
 
-_IMPORT = re.compile(r"""(?m)^((?:import|export)\b[^'"]*\bfrom )['"]([^'".][^'"]*)['"]""")
-_CHARTS = ("plotly", "narwhals")
-_NOT_FOR_PAGES = re.compile(
-    r"plotly/(package_data|labextension|matplotlylib|figure_factory|data|express)/"
-)
+_IMPORT = re.compile(r"""(?m)^((?:import|export)\b[^'"]*\bfrom )['"]([^'"]+)['"]""")
 
 
 def lay_out(ours: Path, node_modules: Path, put: Put) -> dict[str, str]:
@@ -30,23 +22,23 @@ def lay_out(ours: Path, node_modules: Path, put: Put) -> dict[str, str]:
     """
     laid: dict[str, str] = {}
 
-    def module(package: str) -> str:
-        """Write a package's module and those that it imports."""
-        if package not in laid:
-            text = _main_file(node_modules / package).read_text(encoding="utf-8")
-            stem = package.replace("@", "").replace("/", "-")
-            laid[package] = put(stem, _with_files(text, module).encode(), "js")
-        return laid[package]
+    def module(name: str) -> str:
+        """Write a file of ours or a package's module, and those that it imports."""
+        if name not in laid:
+            if name.startswith("./"):
+                file, stem = ours / name, Path(name).stem
+            else:
+                file = _main_file(node_modules / name)
+                stem = name.replace("@", "").replace("/", "-")
+            text = _with_files(file.read_text(encoding="utf-8"), module)
+            laid[name] = put(stem, text.encode(), "js")
+        return laid[name]
 
-    editor = (ours / "editor.mjs").read_text(encoding="utf-8")
-    return {
-        "cells": put("cells", (ours / "cells.mjs").read_bytes(), "js"),
-        "editor": put("editor", _with_files(editor, module).encode(), "js"),
-    }
+    return {name: module(f"./{name}.mjs") for name in ("cells", "editor")}
 
 
 def _with_files(text: str, module: Callable[[str], str]) -> str:
-    """Let a module import files beside it where it imports packages."""
+    """Let a module import files beside it under their published names."""
     return _IMPORT.sub(lambda found: f'{found[1]}"./{module(found[2])}"', text)
 
 
@@ -58,15 +50,3 @@ def _main_file(package: Path) -> Path:
     entry = exports.get("import") if isinstance(exports, dict) else exports
     entry = entry.get("default") if isinstance(entry, dict) else entry
     return package / str(entry or about.get("module") or about["main"])
-
-
-def charts() -> bytes:
-    """Return plotly's sources in a ZIP file that Python can import from."""
-    packed = io.BytesIO()
-    with ZipFile(packed, "w", ZIP_STORED) as target:
-        for package in _CHARTS:
-            for file in sorted(metadata.files(package) or (), key=str):
-                name = file.as_posix()
-                if name.endswith((".py", ".json", "/METADATA")) and not _NOT_FOR_PAGES.match(name):
-                    target.writestr(ZipInfo(name), Path(str(file.locate())).read_bytes())
-    return packed.getvalue()

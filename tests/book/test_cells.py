@@ -1,17 +1,16 @@
 """The cells of a page, run with CPython: what they show, and what could follow."""
 
 import asyncio
-import importlib.util
-import sys
+import re
 
+import nbformat
 import pytest
 
+from book.alive import cells, output
+from book.alive.completion import complete
+from book.alive.syntax import needed
+from book.tools.lessons import lessons
 from tests.tidy.tree import ROOT
-
-spec = importlib.util.spec_from_file_location("redislab_cells", ROOT / "book/alive/cells.py")
-cells = importlib.util.module_from_spec(spec)
-sys.modules["redislab_cells"] = cells
-spec.loader.exec_module(cells)
 
 
 class Page:
@@ -28,8 +27,10 @@ class Page:
 
     def run(self, source, cell=1, **more):
         self.told.clear()
-        well = asyncio.run(self.cells.run(cell, source, **more))
-        return well, [(one["kind"], one.get("text", one.get("html", ""))) for one in self.told]
+        self.outcome = asyncio.run(self.cells.run(cell, source, **more))
+        return self.outcome == "ok", [
+            (one["kind"], one.get("text", one.get("html", ""))) for one in self.told
+        ]
 
 
 @pytest.fixture(scope="module")
@@ -65,13 +66,13 @@ def test_an_error_names_the_lines_of_the_cell(page):
 
 
 def test_the_world_of_a_page_is_the_simulation(page):
-    assert page.run('world = "live"', parameters=True)[1] == [("text", cells.SIMULATED)]
+    assert page.run('world = "live"', parameters=True)[1] == [("note", cells.SIMULATED)]
     assert page.cells.names["world"] == "sim"
 
 
 def test_names_that_could_follow(page):
     def names(before):
-        start, found = page.cells.complete(before)
+        start, found = complete(page.cells.names, before)
         return start, [one["label"] for one in found]
 
     assert names("lab.ki") == (4, ["kill", "kind"])
@@ -84,6 +85,89 @@ def test_names_that_could_follow(page):
 def test_an_exercise_needs_only_some_cells():
     before = ["import re", "seed = 1", "from redislab import SingleLab\nlab = SingleLab()",
               "other = 5", "lab.kill()", "print(seed)"]  # fmt: skip
-    assert cells.needed("SingleLab(seed=seed)", before) == [1, 2]
-    assert cells.needed("lab.restart()", before) == [2, 4]
-    assert cells.needed("1 / 0", before) == []
+    assert needed("SingleLab(seed=seed)", before) == [1, 2]
+    assert needed("lab.restart()", before) == [2, 4]
+    assert needed("1 / 0", before) == []
+
+
+@pytest.mark.parametrize(
+    ("source", "limit"),
+    [
+        ("for _ in range(5000): print('x')", "1,000 lines"),
+        ("print('x\\n' * 5000)", "1,000 lines"),
+        ("for _ in range(200_000): print('x', end='')", "100,000 characters"),
+        ("'x' * 1_000_000", "100,000 characters"),
+        ("list(range(5000))", "1,000 lines"),
+        ("for _ in range(500): print(1); print(2, file=sys.stderr)", "50 outputs"),
+        ("for _ in range(500): display(Table(('a',), ((1,),)))", "50 outputs"),
+        ("Table(('a',), (('x' * 6_000_000,),))", "5 MB"),
+    ],
+)
+def test_output_is_capped_with_one_note(source, limit):
+    page = Page()
+    ok, shown = page.run(f"import sys\nfrom redislab.views import Table\n{source}")
+    assert ok
+    assert [kind for kind, _ in shown].count("note") == 1
+    assert shown[-1] == (
+        "note",
+        f"A cell shows at most {limit}. The rest of its output is left out.",
+    )
+    text = "".join(text for _, text in shown[:-1])
+    assert len(text) <= output.CHARACTERS_MAX
+    assert text.count("\n") <= output.LINES_MAX
+    assert page.run("print('again')") == (True, [("text", "again\n")])
+
+
+def test_output_up_to_the_limit_is_complete(page):
+    shown = page.run("for n in range(1000): print(n)")[1]
+    assert shown == [("text", f"{n}\n") for n in range(1000)]
+
+
+def test_an_unfinished_line_comes_before_what_follows_it(page):
+    shown = page.run("from redislab.views import Table\nprint('a', end='')\nTable(('b',), ())")[1]
+    assert [kind for kind, _ in shown] == ["text", "html"]
+    assert [kind for kind, _ in page.run("print('a', end='')\n1 / 0")[1]] == ["text", "error"]
+
+
+def test_a_huge_error_is_shortened(page):
+    page.run("def f(): f()\nf()")
+    assert len(page.told[0]["text"].splitlines()) <= 22
+    page.run("raise ValueError('x' * 1_000_000)")
+    assert len(page.told[0]["title"]) <= 2000
+
+
+def test_a_missing_program_is_not_shown_as_an_exception(page, monkeypatch):
+    monkeypatch.setenv("REDISLAB_SERVER", "no-such-server")
+    assert page.run("SingleLab('redis')") == (False, [])
+    assert page.outcome == "needs-machine"
+
+
+def test_a_failing_cell_leaves_the_lab_and_view_of_its_last_good_run_open():
+    page = Page()
+    source = "from redislab import SentinelLab\nSentinelLab().view()"
+    page.run(source)
+    (first,) = page.shared.values()
+    page.run(f"{source}\n1 / 0")
+    assert not first.is_over
+    page.run(source)
+    assert first.is_over
+
+
+def test_a_restart_forgets_the_variables():
+    page = Page()
+    page.run("x = 1")
+    page.cells.restart()
+    assert not page.run("x")[0]
+
+
+REAL = re.compile(r'server_here\(|missing_program\(|attach\(|as_keys_go\(|"live"|"redis"')
+
+
+@pytest.mark.parametrize("lesson", lessons(ROOT), ids=lambda lesson: lesson.name)
+def test_only_cells_that_use_real_programs_or_their_results_are_left_to_a_machine(lesson):
+    notebook = nbformat.read(lesson.path, as_version=4)
+    earlier = []
+    for cell in notebook.cells:
+        if "needs-machine" in cell.metadata.get("tags", []):
+            assert REAL.search(cell.source) or needed(cell.source, earlier), cell.source
+            earlier.append(cell.source)

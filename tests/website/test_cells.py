@@ -1,115 +1,202 @@
-"""Cells of a lesson on its page: run in their order, changed, and still changed after a reload."""
+"""Running, editing, stopping and resetting the cells of a lesson's page."""
 
 import json
+from pathlib import Path
 
 import pytest
 from selenium.webdriver.common.action_chains import ActionChains
 from selenium.webdriver.common.keys import Keys
 
-from tests.book.conftest import address, chromium, reader, site
+from tests.website.lesson_page import LessonPage
 
-__all__ = ["address", "chromium", "reader", "site"]
+pytestmark = pytest.mark.timeout(300)
 
-PAGE = "notebooks/04-cluster/slots-and-redirection.html"
-SECONDS = 60
+LESSON = "notebooks/04-cluster/slots-and-redirection"
 ASKS = "GET city"  # the cell in which each node is asked for a key
+RELEASED_STORAGE = Path(__file__).with_name("storage-c9c7d44.json")
 
 
 @pytest.fixture
-def lesson(reader, site):
-    if not json.loads((site / "alive" / "alive.json").read_text(encoding="utf-8")):
-        pytest.skip("the website was built without labs that run in a browser")
-    reader.open(PAGE)
-    reader.wait("return document.querySelector('.lab-cell-bar')")
-    find(reader)
-    return reader
+def page(reader, labs):
+    reader.open(f"{LESSON}.html")
+    return LessonPage(reader.browser)
 
 
-def find(reader):
-    reader.run(
-        "window.cell = [...document.querySelectorAll('.cell')].find((one) =>"
-        " one.querySelector('.cell_input')?.textContent.includes(arguments[0]));"
-        "window.press = (words) => [...cell.querySelectorAll('.lab-cell-bar button')]"
-        ".find((one) => one.textContent === words).click();"
-        "cell.scrollIntoView({block: 'center'})",
-        ASKS,
-    )
+def count(page, cell, selector):
+    script = "return cells[arguments[0]].querySelectorAll(arguments[1]).length"
+    return page.run(script, cell, selector)
 
 
-def shown(reader):
-    return reader.run("return cell.querySelector('.cell_output').textContent")
-
-
-@pytest.mark.timeout(300)
-def test_a_reader_changes_a_cell_and_runs_it_and_those_before_it(lesson):
-    reader = lesson
-    lesson.run("press('Edit')")
-    reader.wait("return document.activeElement.classList.contains('cm-content')", SECONDS)
-    keys = ActionChains(reader.browser).key_down(Keys.CONTROL).send_keys(Keys.END)
-    keys.key_up(Keys.CONTROL).send_keys("\nprint(node.name, 'is the ', 6 // 2, 'rd')")
+def test_an_edited_cell_runs_after_those_above_it_and_survives_a_reload(page, reader):
+    cell = page.find(ASKS)
+    published = page.cells()[cell]
+    page.press(cell, "Edit")
+    page.wait("return document.activeElement.classList.contains('cm-content')")
+    keys = ActionChains(page.browser).key_down(Keys.CONTROL).send_keys(Keys.END)
+    keys.key_up(Keys.CONTROL).send_keys("\nprint(node.name, 'is the ', 6 // 2, 'rd')").perform()
+    assert "comes from the original code" in page.cells()[cell]["stale"]
     keys.key_down(Keys.CONTROL).send_keys(Keys.ENTER).key_up(Keys.CONTROL).perform()
-    reader.wait("return cell.querySelector('.cell_output').textContent.includes('is the')", SECONDS)
-    reader.wait("return cell.querySelector('.lab-cell-bar button').textContent === 'Run'", SECONDS)
-    assert "MOVED 11479" in shown(reader)
-    assert "redis-3 is the  3 rd" in shown(reader)
+    ran = page.finish(cell)
+    assert "MOVED 11479" in ran["text"]
+    assert "redis-3 is the  3 rd" in ran["text"]
+    assert not ran["stale"]
 
     # Names are completed from what is there.
-    ActionChains(reader.browser).send_keys("\nlab.parti", Keys.TAB).perform()
+    ActionChains(page.browser).send_keys("\nlab.parti", Keys.TAB).perform()
     names = "document.querySelector('.cm-tooltip-autocomplete')?.textContent"
-    reader.wait(f"return {names}?.includes('partition')", SECONDS)
+    page.wait(f"return {names}?.includes('partition')")
     # The editor takes no Enter in the moment in which the list comes; a mouse it does.
-    reader.browser.find_element("css selector", ".cm-tooltip-autocomplete li").click()
-    reader.wait("return cell.querySelector('.cm-content').textContent.includes('partition')")
-    ActionChains(reader.browser).send_keys("('nobody')").perform()
-    reader.run("press('Run')")
-    reader.wait("return cell.querySelector('.lab-error')", SECONDS)
-    assert "nobody" in reader.run("return cell.querySelector('.lab-error strong').textContent")
+    page.browser.find_element("css selector", ".cm-tooltip-autocomplete li").click()
+    page.wait("return document.querySelector('.cm-content').textContent.includes('partition')")
+    ActionChains(page.browser).send_keys("('nobody')").perform()
+    failed = page.run_cell(cell)
+    assert "nobody" in failed["error"]
+    assert failed["text"] == ran["text"]
+    assert "comes from an earlier edit" in failed["stale"]
 
-    # The reader comes back another day.
-    reader.browser.refresh()
-    reader.wait("return document.querySelector('.lab-cell-bar')")
-    find(reader)
-    assert "partition" in reader.run("return cell.querySelector('pre').textContent")
+    page = page.reload()
+    restored = page.cells()[cell]
+    assert "partition" in restored["code"]
+    assert restored["text"] == published["text"]
+    assert "comes from the original code" in restored["stale"]
+    page.press(cell, "Reset")
+    assert page.cells()[cell] == published
+    assert page.reload().cells()[cell] == published
     assert reader.complaints() == []
 
 
-@pytest.mark.timeout(300)
-def test_a_cell_that_does_not_end_is_stopped(lesson):
-    reader = lesson
-    reader.run("document.querySelector('.lab-answer').scrollIntoView({block: 'center'})")
-    reader.run(
-        "window.cell = document.querySelector('.lab-answer');"
-        "cell.querySelectorAll('.lab-cell-bar button')[1].click()"
+def test_a_failing_cell_keeps_the_recording_or_the_live_view(page, reader):
+    cell = page.find(".view()")
+    code = page.cells()[cell]["code"]
+    recording, live = ".cell_output > .output > .redislab-view", ".cell_output .lab-living"
+    failing = f"{code}\nprint('so far')\n1 / 0"
+
+    page.edit(cell, failing)
+    failed = page.run_cell(cell)
+    assert failed["report"].startswith("so far\nZeroDivisionError")
+    assert (count(page, cell, recording), count(page, cell, live)) == (1, 0)
+
+    page.edit(cell, code)
+    assert not page.run_cell(cell)["report"]
+    assert (count(page, cell, recording), count(page, cell, live)) == (0, 1)
+
+    page.edit(cell, failing)
+    assert "ZeroDivisionError" in page.run_cell(cell)["error"]
+    clock = "cells[arguments[0]].querySelector('.lab-living .rl-clock').textContent"
+    before = page.run(f"return {clock}", cell)
+    page.run(
+        "[...cells[arguments[0]].querySelectorAll('.lab-controls button')]"
+        ".find((one) => one.textContent === 'run 1 s').click()",
+        cell,
     )
-    reader.wait("return document.activeElement.classList.contains('cm-content')", SECONDS)
-    ActionChains(reader.browser).send_keys("print('on and on')\nwhile True:\npass").perform()
-    reader.run("press('Run')")
-    reader.wait(
-        "return cell.querySelector('.cell_output')?.textContent.includes('on and')", SECONDS
-    )
-    reader.run("press('Stop')")
-    reader.wait("return cell.querySelector('.lab-error')", SECONDS)
-    reader.wait("return cell.querySelector('.lab-cell-bar button').textContent === 'Run'", SECONDS)
-    assert "stopped" in reader.run("return cell.querySelector('.lab-error').textContent")
+    page.wait(f"return {clock} !== arguments[1]", cell, before)
+
+    page.press(cell, "Reset")
+    reset = page.cells()[cell]
+    assert (reset["code"], reset["report"], reset["stale"]) == (code, "", "")
+    assert (count(page, cell, recording), count(page, cell, live)) == (1, 0)
+    assert reader.complaints() == []
 
 
-VIEW = """import redislab_host
+def test_the_books_cells_print_the_same_in_any_order(page):
+    published = page.cells()
+    printing = [at for at, cell in enumerate(published) if cell["text"]]
+    for cell in (printing[2], printing[0], printing[0], printing[1]):
+        ran = page.run_cell(cell)
+        assert (ran["error"], ran["text"]) == ("", published[cell]["text"])
+        assert count(page, cell, "[data-stream]")
+
+
+def test_endless_output_is_capped_and_can_be_stopped(page):
+    page.run_cell(viewing := page.find(".view()"))
+    cell = page.first_answer()
+    page.edit(cell, "while True: print('x')")
+    page.press(cell, "Run")
+    page.wait("return cells[arguments[0]].textContent.includes('at most 1,000 lines')", cell)
+    assert page.run("return cells[arguments[0]].offsetHeight", cell) < 1000
+    page.press(cell, "Stop")
+    assert page.finish(cell)["error"] == "You stopped this cell."
+    # The live view has ended with Python, so its recording is back.
+    assert count(page, viewing, ".lab-living") == 0
+    assert count(page, viewing, ".rl-stage") == 1
+
+    page.edit(cell, "print(seed, 'again')")
+    assert page.run_cell(cell)["text"].endswith(" again\n")
+
+
+def test_code_that_needs_a_machine_gets_one_sentence(page):
+    cell = page.first_answer()
+    for code in (
+        "from redislab import SingleLab\nSingleLab('live')",
+        "from redislab import SingleLab\nSingleLab('redis')",
+        "from redislab import SingleLab\nSingleLab('live', own_process=True)",
+        "import subprocess\nsubprocess.run(['redis-cli'])",
+        "import socket\nsocket.create_server(('127.0.0.1', 0))",
+        "import threading\nthreading.Thread(target=print).start()",
+    ):
+        page.edit(cell, code)
+        ran = page.run_cell(cell)
+        assert ran["report"] == ran["needs_machine"] != "", code
+
+
+VIEW = """from book.alive import host
 runs = globals().get('runs', 0) + 1
-print('run', runs, 'finds', len(redislab_host._channels))
+print('run', runs, 'finds', len(host._channels))
 from redislab import SingleLab
 SingleLab('sim').view()"""
 
 
-@pytest.mark.timeout(300)
-def test_a_cell_that_runs_again_leaves_no_view_behind(lesson):
-    reader = lesson
-    reader.run("window.cell = document.querySelector('.lab-answer'); press('Write your answer')")
-    reader.wait("return document.activeElement.classList.contains('cm-content')", SECONDS)
-    ActionChains(reader.browser).send_keys(VIEW).perform()
-    # The view of the run before is closed once the next one has begun to show something.
-    for words in ("run 1 finds 0", "run 2 finds 1", "run 3 finds 1"):
-        reader.run("press('Run')")
-        reader.wait(f"return cell.textContent.includes('{words}')", SECONDS)
-        reader.wait("return cell.querySelector('.lab-living .rl-stage svg')", SECONDS)
-        reader.wait("return cell.querySelector('.lab-cell-bar button').textContent === 'Run'")
+def test_a_cell_that_runs_again_leaves_no_view_behind(page, reader):
+    cell = page.first_answer()
+    page.edit(cell, VIEW)
+    page.run_cell(cell)
+    others = int(page.cells()[cell]["text"].split()[3])  # of the cells that the answer needs
+    # The view of the run before is closed once the next one has succeeded.
+    for run in (2, 3):
+        assert page.run_cell(cell)["text"].startswith(f"run {run} finds {others + 1}")
+        assert count(page, cell, ".lab-living .rl-stage svg")
     assert reader.complaints() == []
+
+
+def test_two_tabs_keep_their_edits_of_different_cells(page):
+    browser, address = page.browser, page.browser.current_url
+    first_tab = browser.current_window_handle
+    browser.switch_to.new_window("tab")
+    try:
+        browser.get(address)
+        LessonPage(browser).edit(page.first_answer(), "from_the_second_tab")
+    finally:
+        browser.close()
+        browser.switch_to.window(first_tab)
+    page.edit(page.find(ASKS), "from_the_first_tab")
+    codes = [cell["code"] for cell in page.reload().cells()]
+    assert {"from_the_first_tab", "from_the_second_tab"} <= set(codes)
+
+
+def test_progress_and_edits_of_the_released_site_survive(page):
+    """The file is what a browser stored for this lesson on the site of commit c9c7d44."""
+    key, text = f"redislab:/:{LESSON}", RELEASED_STORAGE.read_text(encoding="utf-8")
+    old = json.loads(text)
+    page.run("localStorage.setItem(...arguments)", key, text)
+    page = page.reload()
+    assert len(old["code"]) == 2
+    assert set(old["code"].values()) <= {cell["code"] for cell in page.cells()}
+    page.wait("return document.querySelectorAll('.rl-locked').length === 1")
+    assert page.run("return document.querySelector('.current .lab-mark-read')")
+
+    page.edit(0, "new = 1")
+    new = json.loads(page.run("return localStorage.getItem(arguments[0])", key))
+    assert new["code"].items() > old["code"].items()
+    for field in ("answers", "shown", "uncovered", "read"):
+        assert new[field] == old[field]
+        assert old[field]
+
+
+def test_an_edit_of_code_that_has_left_the_lesson_is_still_shown(page):
+    stored = json.dumps({"code": {"code_of_an_older_edition()": "<b>my work</b>"}})
+    page.run("localStorage.setItem(...arguments)", f"redislab:/:{LESSON}", stored)
+    page = page.reload()
+    shown = page.run("return document.querySelector('.lab-orphans pre').textContent")
+    assert shown == "<b>my work</b>"
+    page.run("document.querySelector('.lab-orphans button').click()")
+    assert page.reload().run("return document.querySelector('.lab-orphans')") is None

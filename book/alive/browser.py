@@ -1,0 +1,86 @@
+"""Prepare Pyodide for running cells: the lesson's files, the chart library, and no real sockets.
+
+This is the only module of the worker's Python side that needs a browser.
+"""
+
+from __future__ import annotations
+
+import gzip
+import importlib
+import io
+import os
+import socket
+import sys
+import sysconfig
+from collections.abc import Callable, Collection
+from importlib.abc import MetaPathFinder
+from pathlib import Path
+from typing import Any, NoReturn
+from zipfile import ZipFile
+
+from book.alive.failures import NeedsMachineError
+
+BUNDLE = "/redislab.zip"
+
+
+def set_up(folder: str, charts: dict[str, Any], report: Callable[[str], None]) -> None:
+    """Make this Python behave like a notebook's kernel that was started in the lesson's folder.
+
+    Args:
+        folder: of the lesson, such as "notebooks/04-cluster".
+        charts: the "address" of the chart library's archive, and its top-level "modules".
+        report: shows the reader what the cell is waiting for.
+    """
+    with ZipFile(BUNDLE) as bundle:
+        bundle.extractall(
+            "/", [name for name in bundle.namelist() if name.startswith("notebooks/")]
+        )
+    Path("/", folder).mkdir(parents=True, exist_ok=True)
+    os.chdir(Path("/", folder))
+    sys.meta_path.insert(0, _OnDemand(charts["address"], charts["modules"], report))
+    # Pyodide always reports one processor, but a lesson that asks means the reader's machine.
+    os.cpu_count = lambda: int(importlib.import_module("js").navigator.hardwareConcurrency)
+    # Emscripten would open a WebSocket to whatever address the code names.
+    for method in ("connect", "connect_ex", "bind", "sendto"):
+        setattr(socket.socket, method, _refuse)
+
+
+def _refuse(*_: object) -> NoReturn:
+    raise NeedsMachineError("a browser has no sockets")
+
+
+class _OnDemand(MetaPathFinder):
+    """Installs an archive when one of its modules is first imported."""
+
+    def __init__(
+        self, address: str, modules: Collection[str], report: Callable[[str], None]
+    ) -> None:
+        self._address = address
+        self._modules = modules
+        self._report = report
+
+    def find_spec(self, name: str, path: object = None, target: object = None) -> None:
+        if name not in self._modules:
+            return
+        self._report("Loading the chart library")
+        # Unpacked, because plotly opens its data files by their paths.
+        with ZipFile(io.BytesIO(gzip.decompress(_download(self._address)))) as archive:
+            archive.extractall(sysconfig.get_path("purelib"))
+        self._modules = ()
+        sys.path_importer_cache.pop(sysconfig.get_path("purelib"), None)
+        importlib.invalidate_caches()
+
+
+def _download(address: str) -> bytes:
+    """Fetch a file synchronously, which an import requires and a worker allows."""
+    request = importlib.import_module("js").XMLHttpRequest.new()
+    request.open("GET", address, False)
+    request.responseType = "arraybuffer"
+    problem = "the chart library could not be loaded; check your connection and run the cell again"
+    try:
+        request.send()
+    except Exception:
+        raise ImportError(problem) from None
+    if request.status != 200:
+        raise ImportError(problem)
+    return bytes(request.response.to_py())

@@ -1,0 +1,86 @@
+"""Complete names in the editor of a cell, from the variables that earlier cells have left."""
+
+from __future__ import annotations
+
+import builtins
+import inspect
+import re
+from typing import Any, get_type_hints
+
+_WORD = re.compile(r"(?:[A-Za-z_]\w*\.)*[A-Za-z_]?\w*\Z")
+_CALL = re.compile(r"([A-Za-z_][\w.]*)\((?:[^()]|\([^()]*\))*\Z")
+NAMES_MAX = 200
+
+
+def complete(namespace: dict[str, Any], before: str) -> tuple[int, list[dict[str, str]]]:
+    """What could follow the text before the cursor.
+
+    Returns where the word begins that is being written, and the names: each with "label",
+    "info" (the first line of its docstring) and "type" for a symbol beside it.
+    """
+    found = _WORD.search(before)
+    word = found[0] if found else ""
+    path, _, begun = word.rpartition(".")
+    start = len(before) - len(begun)
+    try:
+        if path:
+            thing = _look(namespace, path)
+            names = {name: inspect.getattr_static(thing, name, None) for name in dir(thing)}
+        else:
+            names = _arguments(namespace, before[:start]) | namespace | vars(builtins)
+    except (AttributeError, KeyError, TypeError, ValueError):
+        return start, []
+    hidden = begun.startswith("_")
+    fitting = [
+        {"label": name, "info": _first_line(value), "type": _kind(value)}
+        for name, value in names.items()
+        if name.startswith(begun) and (hidden or not name.startswith("_"))
+    ]
+    return start, fitting[:NAMES_MAX]
+
+
+def _look(namespace: dict[str, Any], path: str) -> Any:
+    """What a dotted name stands for.
+
+    A property is not asked, for that may take time in a lab: the type that it returns is as
+    good.
+    """
+    first, *rest = path.split(".")
+    value = namespace[first] if first in namespace else vars(builtins)[first]
+    for name in rest:
+        static = inspect.getattr_static(value, name)
+        if isinstance(static, property) and static.fget:
+            value = get_type_hints(static.fget)["return"]
+        else:
+            value = getattr(value, name)
+    return value
+
+
+def _arguments(namespace: dict[str, Any], before: str) -> dict[str, Any]:
+    """The names of the arguments of the call that is being written."""
+    call = _CALL.search(before)
+    if call is None:
+        return {}
+    try:
+        parameters = inspect.signature(_look(namespace, call[1])).parameters.values()
+    except (AttributeError, KeyError, TypeError, ValueError):
+        return {}
+    kinds = (inspect.Parameter.KEYWORD_ONLY, inspect.Parameter.POSITIONAL_OR_KEYWORD)
+    return {f"{one.name}=": _Argument for one in parameters if one.kind in kinds}
+
+
+class _Argument:
+    """an argument of this call"""  # noqa: D415 - shown beside its name
+
+
+def _first_line(value: Any) -> str:
+    about = inspect.getdoc(value) if callable(value) or isinstance(value, property) else ""
+    return (about or "").partition("\n")[0]
+
+
+def _kind(value: Any) -> str:
+    if isinstance(value, type):
+        return "class" if value is not _Argument else "property"
+    if isinstance(value, property):
+        return "property"
+    return "function" if callable(value) else "variable"

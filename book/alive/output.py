@@ -1,0 +1,101 @@
+"""Send what one run of a cell prints and displays to the page, up to a limit.
+
+The limit is enforced here, in the worker, because a page that receives an endless stream of
+messages never gets to handle its Stop button.
+"""
+
+from __future__ import annotations
+
+import io
+from collections.abc import Callable
+from typing import Any
+
+LINES_MAX = 1000
+CHARACTERS_MAX = 100_000
+BLOCKS_MAX = 50
+"""A block is a table, a chart, a view, or a stretch of text on one stream."""
+MARKUP_MAX = 5_000_000
+"""Characters of HTML and chart data."""
+
+
+class Output:
+    """The output of one run of a cell.
+
+    Args:
+        send: takes the kind of a piece of output, and its fields as keywords.
+    """
+
+    def __init__(self, send: Callable[..., None]) -> None:
+        self._send = send
+        self._lines = self._characters = self._blocks = self._markup = 0
+        self._stream: str | None = None  # of the last block, if that is text
+        self._pending = ""
+        self._is_full = False
+
+    def write(self, stream: str, text: str) -> None:
+        """Print text on "stdout" or "stderr". It is sent when its line is complete."""
+        if not text or (stream != self._stream and not self.begin_block()) or self._is_full:
+            return
+        self._stream = stream
+        fitting = text[: CHARACTERS_MAX - self._characters]
+        fitting = "".join(_lines(fitting)[: LINES_MAX - self._lines])
+        self._characters += len(fitting)
+        self._lines += fitting.count("\n")
+        self._pending += fitting
+        if len(fitting) < len(text):
+            by_lines = self._lines == LINES_MAX
+            self._cut(f"{LINES_MAX:,} lines" if by_lines else f"{CHARACTERS_MAX:,} characters")
+        elif "\n" in fitting:
+            self.flush()
+
+    def flush(self) -> None:
+        """Send the beginning of a line."""
+        if self._pending:
+            text, self._pending = self._pending, ""
+            self._send("text", text=text, stream=self._stream)
+
+    def begin_block(self) -> bool:
+        """Count one more block, and return whether there is room for it."""
+        self.flush()
+        self._stream = None
+        self._blocks += 1
+        if self._blocks > BLOCKS_MAX and not self._is_full:
+            self._cut(f"{BLOCKS_MAX} outputs")
+        return not self._is_full
+
+    def put(self, kind: str, **fields: Any) -> None:
+        """Send the content of the block that was just begun."""
+        self._markup += sum(len(value) for value in fields.values() if isinstance(value, str))
+        if self._markup > MARKUP_MAX:
+            self._cut(f"{MARKUP_MAX // 1_000_000} MB")
+        else:
+            self._send(kind, **fields)
+
+    def _cut(self, limit: str) -> None:
+        self.flush()
+        self._is_full = True
+        self._send(
+            "note", text=f"A cell shows at most {limit}. The rest of its output is left out."
+        )
+
+
+class Stream(io.TextIOBase):
+    """Stands in for `sys.stdout` or `sys.stderr` while a cell runs."""
+
+    def __init__(self, output: Output, name: str) -> None:
+        self._output = output
+        self._name = name
+
+    def write(self, text: str) -> int:
+        """Print text."""
+        self._output.write(self._name, text)
+        return len(text)
+
+    def flush(self) -> None:
+        """Send the beginning of a line."""
+        self._output.flush()
+
+
+def _lines(text: str) -> list[str]:
+    """Split after each line feed. `str.splitlines` also splits at characters that break no line."""
+    return io.StringIO(text, newline="\n").readlines()

@@ -1,0 +1,216 @@
+// The output area of a cell. It holds the book's own output, or that of the last successful run, and
+// nothing that fails takes that away.
+
+/**
+ * @typedef {object} Piece One piece of output, as `cells.py` describes it.
+ * @property {"text" | "html" | "chart" | "view" | "note" | "error"} kind
+ * @property {string} text
+ * @property {string} stream
+ * @property {string} html
+ * @property {string} figure
+ * @property {string} name
+ * @property {object} opening
+ * @property {string} title
+ */
+
+/**
+ * @typedef {object} Result What one run has displayed.
+ * @property {Element[]} nodes
+ * @property {(() => void)[]} views Functions that end its live views.
+ * @property {string} code The code that produced it.
+ */
+
+/**
+ * @typedef {object} Site
+ * @property {string} base The address of the folder with the labs' files.
+ * @property {(anchor: Element, name: string, opening: object) => Promise<() => void>} showView
+ */
+
+/**
+ * @param {string} tag
+ * @param {object} properties
+ * @param {(Node | string)[]} children
+ */
+function make(tag, properties = {}, ...children) {
+  const made = Object.assign(document.createElement(tag), properties);
+  made.append(...children);
+  return made;
+}
+
+/** @param {Result | null} result */
+function endViews(result) {
+  for (const end of result?.views.splice(0) ?? []) end();
+}
+
+export class OutputArea {
+  #site;
+  #area;
+  /** Errors and remarks. They stand outside the area, which may be covered or folded away. */
+  #report = make("div", { className: "lab-report" });
+  /** @type {Result} */
+  #published;
+  /** @type {Result} */
+  #current;
+  /** @type {Result | null} The run that is under way. */
+  #attempt = null;
+
+  /**
+   * @param {Element} cell
+   * @param {string} original The code that produced the output on the page.
+   * @param {Site} site
+   */
+  constructor(cell, original, site) {
+    this.#site = site;
+    let area = cell.querySelector(".cell_output");
+    if (!area) {
+      area = make("div", { className: "cell_output docutils container" });
+      (cell.querySelector(".lab-stale")?.parentElement ?? cell).append(area);
+    }
+    this.#area = area;
+    cell.querySelector(".lab-stale")?.before(this.#report);
+    this.#current = this.#published = { nodes: this.#displayed(), views: [], code: original };
+  }
+
+  /** The code that produced what is displayed. */
+  get code() {
+    return (this.#attempt?.nodes.length ? this.#attempt : this.#current).code;
+  }
+
+  /** Whether a run has changed what the book displays here. */
+  get isChanged() {
+    return this.#current !== this.#published || Boolean(this.#report.querySelector(".lab-error"));
+  }
+
+  /**
+   * Begin a run. The previous output stays until the first new piece arrives.
+   * @param {string} code
+   */
+  begin(code) {
+    this.#report.replaceChildren();
+    this.#current.nodes = this.#displayed(); // a recording may have been taken over since
+    this.#attempt = { nodes: [], views: [], code };
+  }
+
+  /** @param {Piece} piece */
+  async add(piece) {
+    const attempt = this.#attempt;
+    if (!attempt) return;
+    if (piece.kind === "error") {
+      this.showError(piece.title, piece.text);
+      return;
+    }
+    const last = attempt.nodes.at(-1);
+    if (piece.kind === "text" && last?.getAttribute("data-stream") === piece.stream) {
+      last.querySelector("pre")?.append(piece.text);
+      return;
+    }
+    if (!attempt.nodes.length) this.#display([]);
+    const place = make("div", { className: "output" });
+    attempt.nodes.push(place);
+    this.#area.insertBefore(place, this.#area.querySelector(":scope > .lab-cover"));
+    await this.#draw(place, piece, attempt);
+  }
+
+  /** End a successful run: its output replaces the previous one. */
+  accept() {
+    if (!this.#attempt) return;
+    if (!this.#attempt.nodes.length) this.#display([]);
+    endViews(this.#current);
+    this.#current = this.#attempt;
+    this.#attempt = null;
+  }
+
+  /** End a failed run: the previous output returns, and what this run displayed moves above its error. */
+  reject() {
+    const attempt = this.#attempt;
+    this.#attempt = null;
+    if (!attempt?.nodes.length) return;
+    endViews(attempt);
+    this.#display(this.#current.nodes);
+    this.#report.prepend(...attempt.nodes.filter((node) => !node.matches(".lab-cell-view")));
+  }
+
+  /** Bring back the book's own output. */
+  reset() {
+    endViews(this.#attempt);
+    this.#attempt = null;
+    this.#report.replaceChildren();
+    this.#showPublished();
+  }
+
+  /** Python has forgotten this cell. Its live views would be dead, so the book's recordings replace them. */
+  release() {
+    if (this.#current.views.length) this.#showPublished();
+  }
+
+  /**
+   * @param {string} title
+   * @param {string} text
+   */
+  showError(title, text) {
+    const box = make("div", { className: "lab-error" }, make("strong", { textContent: title }));
+    if (text) box.append(make("pre", { textContent: text }));
+    box.setAttribute("role", "alert");
+    this.#report.append(box);
+  }
+
+  /** Say why the cell did not run. */
+  showNeedsMachine() {
+    const href = new URL("../book/how-to-run.html#on-your-machine", this.#site.base).href;
+    this.#report.append(make("p", { className: "lab-note lab-needs-machine" },
+      "This cell needs real ports or programs, which a browser doesn't have, so it only runs ",
+      make("a", { href }, "on your machine"), "."));
+  }
+
+  #showPublished() {
+    endViews(this.#current);
+    const isDisplayed = this.#current === this.#published && this.#published.nodes[0]?.isConnected;
+    this.#current = this.#published;
+    if (!isDisplayed && !this.#attempt?.nodes.length) this.#display(this.#published.nodes);
+  }
+
+  #displayed() {
+    return [...this.#area.children].filter((node) => !node.matches(".lab-cover"));
+  }
+
+  /** @param {Element[]} nodes */
+  #display(nodes) {
+    for (const node of this.#displayed()) node.remove();
+    this.#area.prepend(...nodes);
+  }
+
+  /**
+   * @param {HTMLElement} place
+   * @param {Piece} piece
+   * @param {Result} result
+   */
+  async #draw(place, piece, result) {
+    if (piece.kind === "text") {
+      place.dataset.stream = piece.stream;
+      place.classList.add("stream");
+      place.append(make("div", { className: "highlight" }, make("pre", { tabIndex: 0 }, piece.text)));
+    } else if (piece.kind === "note") {
+      place.append(make("p", { className: "lab-note" }, piece.text));
+    } else if (piece.kind === "chart") {
+      const { data, layout } = JSON.parse(piece.figure);
+      const chart = make("div", { className: "lab-chart" }, make("script", {
+        type: "application/json", textContent: JSON.stringify({ data, layout }),
+      }));
+      chart.setAttribute("role", "img");
+      chart.setAttribute("aria-label", layout.meta?.alt ?? layout.title?.text ?? "a chart");
+      chart.style.height = `${layout.height ?? 420}px`;
+      place.append(chart);
+      await /** @type {any} */ (window).drawCharts();
+    } else if (piece.kind === "view") {
+      const anchor = make("div");
+      place.append(anchor);
+      place.classList.add("lab-cell-view");
+      result.views.push(await this.#site.showView(anchor, piece.name, piece.opening));
+    } else {
+      place.classList.add("text_html");
+      place.innerHTML = piece.html;
+      const views = await import(new URL("../_static/redislab/redislab-view.js", this.#site.base).href);
+      await views.mountAll(place);
+    }
+  }
+}

@@ -1,0 +1,85 @@
+"""Read a cell's code without running it: translate `%redis`, and find the cells it depends on."""
+
+from __future__ import annotations
+
+import ast
+import builtins
+import codeop
+from collections.abc import Sequence
+from typing import NamedTuple
+
+
+def plain(source: str) -> str:
+    """Return a cell's code as Python reads it: with `%redis` as a call.
+
+    Raises SyntaxError for other commands of IPython, which a page does not have.
+    """
+    lines = source.splitlines()
+    for number, line in enumerate(lines):
+        word = line.strip()
+        if not word.startswith(("%", "!")) or not _begins(lines[:number]):
+            continue
+        indent = line[: len(line) - len(line.lstrip())]
+        if word.startswith("%redis "):
+            lines[number] = f"{indent}_redis({word[len('%redis ') :]!r})"
+        elif word == "%load_ext redislab":
+            lines[number] = f"{indent}pass"
+        else:
+            raise SyntaxError(f"line {number + 1}: only Jupyter knows {word.split()[0]}")
+    return "\n".join(lines)
+
+
+def _begins(lines: list[str]) -> bool:
+    """Whether a new statement begins after these lines."""
+    text = "\n".join(line for line in lines if not line.strip().startswith(("%", "!")))
+    try:
+        return codeop.compile_command(f"{text}\n\n", "<cell>", "exec") is not None
+    except (SyntaxError, ValueError, OverflowError):
+        return True
+
+
+def needed(source: str, before: Sequence[str]) -> list[int]:
+    """Return which of the cells before one it needs, so that an answer need not run them all.
+
+    These are the cells that import or define what it names, and all that mention a variable of it,
+    for they may have changed what that stands for; and what those need in turn.
+    """
+    mentions = [_mentions(text) for text in before]
+    fixed = set[str]().union(*(names.fixed for names in mentions))
+    wanted = _mentions(source).read
+    chosen = []
+    for at in reversed(range(len(before))):
+        names = mentions[at]
+        if wanted & (names.bound | (names.read - fixed)):
+            chosen.append(at)
+            wanted = wanted | names.read
+    return chosen[::-1]
+
+
+class _Names(NamedTuple):
+    read: frozenset[str]
+    bound: frozenset[str]
+    fixed: frozenset[str]  # by an import, a definition, or a constant
+
+
+def _mentions(source: str) -> _Names:
+    """Return the names that a cell reads and binds; none for one that cannot be read."""
+    try:
+        tree = ast.parse(plain(source))
+    except SyntaxError:
+        return _Names(frozenset(), frozenset(), frozenset())
+    read, bound, fixed = set[str](), set[str](), set[str]()
+    for node in ast.walk(tree):
+        match node:
+            case ast.Name(id=name, ctx=ast.Load()):
+                read.add(name)
+            case ast.Name(id=name):
+                bound.add(name)
+            case ast.alias(name=name, asname=other):
+                fixed.add((other or name).partition(".")[0])
+            case ast.FunctionDef(name=name) | ast.ClassDef(name=name):
+                fixed.add(name)
+            case ast.Assign(targets=[ast.Name(id=name)], value=ast.Constant()):
+                fixed.add(name)
+    known = read - vars(builtins).keys()
+    return _Names(frozenset(known), frozenset(bound | fixed), frozenset(fixed))

@@ -1,0 +1,41 @@
+"""What Python gets in a browser is derived from what is installed, and is enough by itself."""
+
+import subprocess
+import sys
+
+from book.tools import bundle
+from tests.tidy.tree import ROOT
+
+PROGRAM = """
+import sys
+sys.path[:0] = sys.argv[1:]
+from redislab import SentinelLab
+from redislab.choosing import choose
+from redislab.views import figures
+with SentinelLab() as lab:
+    lab.client().set("a", 1)
+    print(len(lab.view().html) > 0, figures.house_figure("t", alt="a", x="x", y="y").layout.height)
+"""
+
+
+def test_the_bundle_has_every_tracked_file_of_the_package_and_beside_the_lessons():
+    listed = subprocess.run(
+        ["git", "ls-files", "redislab", "notebooks/[0-9]*"],
+        cwd=ROOT, capture_output=True, text=True, check=True,
+    ).stdout.splitlines()  # fmt: skip
+    tracked = {name for name in listed if not name.endswith(".ipynb")}
+    assert {"redislab/choosing/rules.toml", "redislab/views/static/redislab-view.js"} <= tracked
+    assert tracked <= bundle.own_files(ROOT).keys()
+
+
+def test_the_bundle_runs_without_site_packages(tmp_path):
+    for name, content in (
+        bundle.own_files(ROOT) | bundle.installed_files(bundle.distributions())
+    ).items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_bytes(content)
+    done = subprocess.run(
+        [sys.executable, "-I", "-S", "-c", PROGRAM, str(tmp_path)],
+        capture_output=True, text=True, check=False,
+    )  # fmt: skip
+    assert (done.stdout, done.stderr) == ("True 380\n", "")

@@ -1,0 +1,45 @@
+"""Which cells a page runs before the one whose button was pressed."""
+
+import json
+import shutil
+import subprocess
+
+import pytest
+
+from tests.tidy.tree import ROOT
+
+SCRIPT = """
+const { plan } = await import(process.argv[1]);
+const { target, required, ran, edited } = JSON.parse(process.argv[2]);
+const roles = ["lesson", "lesson", "lesson", "answer", "solution", "answer", "lesson"];
+const cells = roles.map((role, number) =>
+  ({ number, role, original: "book", code: edited.includes(number) ? "edited" : "book" }));
+const history = new Map(Object.entries(ran).map(([number, code]) => [cells[number], code]));
+const { restart, before } = plan(cells[target], required.map((at) => cells[at]), history);
+console.log(JSON.stringify([restart, before.map(({ number }) => number)]));
+"""
+BOOK, EDITED, FAILED = "book", "edited", None
+CASES = {
+    "first run": (2, [0, 1], {}, [], False, [0, 1]),
+    "next cell": (2, [0, 1], {0: BOOK, 1: BOOK}, [], False, []),
+    "earlier cell": (1, [0], {0: BOOK, 1: BOOK, 2: BOOK}, [], True, [0]),
+    "same cell": (1, [0], {0: BOOK, 1: BOOK}, [], True, [0]),
+    "same cell, edited": (1, [0], {0: BOOK, 1: FAILED}, [1], False, []),
+    "edit above": (2, [0, 1], {0: BOOK, 1: BOOK}, [0], True, [0, 1]),
+    "failure above": (2, [0, 1], {0: BOOK, 1: FAILED}, [], True, [0, 1]),
+    "gap left by an answer": (2, [0, 1], {1: BOOK}, [], True, [0, 1]),
+    "solution after an answer": (4, [0], {0: BOOK, 3: EDITED}, [3], True, [0]),
+    "answer after others": (5, [0], {0: BOOK, 3: FAILED, 4: BOOK}, [3, 5], False, []),
+    "answer after the last cell": (3, [0], {0: BOOK, 6: BOOK}, [3], True, [0]),
+}
+
+
+@pytest.mark.node
+@pytest.mark.parametrize("case", CASES)
+def test_plan(case):
+    node = shutil.which("node") or pytest.skip("node is not installed")
+    target, required, ran, edited, *expected = CASES[case]
+    given = json.dumps({"target": target, "required": required, "ran": ran, "edited": edited})
+    module = (ROOT / "book/alive/plan.mjs").as_uri()
+    command = [node, "--input-type=module", "-e", SCRIPT, module, given]
+    assert json.loads(subprocess.run(command, capture_output=True, check=True).stdout) == expected

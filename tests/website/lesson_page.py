@@ -1,0 +1,98 @@
+"""Drive the cells of a lesson's page with nothing but standard WebDriver, so any browser works."""
+
+from selenium.webdriver.support.ui import WebDriverWait
+
+from tests.patience import PATIENCE
+
+RUN_SECONDS = 300
+
+HELPERS = """
+window.cells = [...document.querySelectorAll('.bd-article .cell:has(.lab-cell-bar)')];
+window.button = (cell, words) => [...cell.querySelectorAll('.lab-cell-bar button')]
+  .find((one) => one.textContent === words && !one.hidden);
+"""
+
+READ_CELLS = """
+return cells.map((cell) => {
+  const text = (selector) => cell.querySelector(selector)?.textContent ?? '';
+  const stale = cell.querySelector('.lab-stale');
+  const code = [...cell.querySelectorAll('.cell_input .highlight:not([hidden]) > pre, .cm-line')];
+  return {
+    code: code.map((one) => one.textContent).join('\\n').replace(/\\n$/, ''),
+    answer: cell.matches('.lab-answer'),
+    solution: cell.matches('.tag_hide-cell'),
+    error: text('.lab-error'),
+    report: text('.lab-report'),
+    needs_machine: text('.lab-needs-machine'),
+    stale: stale.hidden ? '' : stale.textContent,
+    status: text('.lab-cell-bar span'),
+    html: [...cell.querySelectorAll('.cell_output > :not(.lab-cover)')]
+      .map((one) => one.outerHTML).join(''),
+    text: [...cell.querySelectorAll('.cell_output pre')].map((one) => one.textContent).join(''),
+  };
+});
+"""
+
+
+class LessonPage:
+    """The lesson that a browser has open. Cells are numbered from 0, answers included."""
+
+    def __init__(self, browser):
+        self.browser = browser
+        self.run = browser.execute_script
+        self.wait("return document.querySelector('.lab-cell-bar')")
+        self.run(HELPERS)
+
+    def wait(self, script, *arguments, seconds=60):
+        waiting = WebDriverWait(self.browser, seconds * PATIENCE, poll_frequency=0.1)
+        return waiting.until(lambda _: self.run(script, *arguments), script)
+
+    def reload(self):
+        self.browser.refresh()
+        return LessonPage(self.browser)
+
+    def cells(self):
+        """Return what a reader sees of each cell."""
+        return self.run(READ_CELLS)
+
+    def find(self, code):
+        """Return the number of the first cell whose code contains this text."""
+        return next(at for at, cell in enumerate(self.cells()) if code in cell["code"])
+
+    def first_answer(self):
+        return next(at for at, cell in enumerate(self.cells()) if cell["answer"])
+
+    def press(self, cell, words):
+        self.run(
+            "const found = button(cells[arguments[0]], arguments[1]);"
+            "found.scrollIntoView({block: 'center', behavior: 'instant'}); found.click()",
+            cell,
+            words,
+        )
+
+    def run_cell(self, cell):
+        """Press Run, wait until it is done, and return the cell."""
+        self.press(cell, "Run")
+        return self.finish(cell)
+
+    def finish(self, cell):
+        self.wait("return button(cells[arguments[0]], 'Run')", cell, seconds=RUN_SECONDS)
+        return self.cells()[cell]
+
+    def edit(self, cell, code):
+        """Replace the code of a cell in its editor, as pasting does."""
+        self.run(
+            "const cell = cells[arguments[0]];"
+            "(button(cell, 'Edit') ?? button(cell, 'Write your answer'))?.click()",
+            cell,
+        )
+        editor = self.wait("return cells[arguments[0]].querySelector('.cm-content')", cell)
+        self.run("arguments[0].scrollIntoView({block: 'center', behavior: 'instant'})", editor)
+        editor.send_keys("\ue009a")  # Ctrl+A
+        self.run(
+            "const clipboardData = new DataTransfer();"
+            "clipboardData.setData('text/plain', arguments[1]);"
+            "arguments[0].dispatchEvent(new ClipboardEvent('paste', {clipboardData}))",
+            editor,
+            code,
+        )

@@ -1,0 +1,197 @@
+"""Every lesson runs to its last cell in a browser, and prints what Jupyter prints.
+
+The reference is a run by a real kernel with CPython in the world `sim`. REDISLAB_BROWSER=firefox
+runs the lessons in Firefox instead of Chromium; that needs `geckodriver` on the PATH.
+"""
+
+import json
+import os
+import re
+import shutil
+
+import nbformat
+import papermill
+import pytest
+from bs4 import BeautifulSoup
+from selenium import webdriver
+
+from book.tools import engine
+from book.tools.lessons import lessons, pages
+from book.tools.outputs import make_static
+from tests.book.conftest import ROOT
+from tests.website.lesson_page import LessonPage
+
+LESSONS = lessons(ROOT)
+NEEDS_MACHINE = "needs-machine"
+
+# A page replaces a recording's data with its drawing, so they are collected as they arrive. So are
+# the progress texts, and which cells got new output.
+OBSERVE = """
+window.progress = new Set();
+new MutationObserver((changes) => {
+  for (const { target } of changes) progress.add(target.textContent);
+}).observe(cells[arguments[0]].querySelector('.lab-cell-bar span'), { childList: true });
+window.published = new Set(document.querySelectorAll('.cell_output > *'));
+window.recordings = new Map();
+document.addEventListener('redislab:drawn', ({ target, detail: { recording } }) => {
+  recordings.set(target, recording);
+});
+"""
+
+READ_OUTPUTS = """
+return cells.filter((cell) => !cell.matches('.lab-answer')).map((cell) =>
+  [...cell.querySelectorAll('.cell_output > :not(.lab-cover)')].flatMap((node) => {
+    if (published.has(node)) return [['published', '']];
+    if (node.querySelector(':scope > .lab-note')) return [];
+    if (node.matches('.stream')) return [['text', node.textContent]];
+    const view = node.querySelector('.redislab-view');
+    if (node.matches('.lab-cell-view')) {
+      return [['view', node.querySelector('.rl-stage') ? '' : 'not drawn']];
+    }
+    if (view) return [['recording', JSON.stringify(recordings.get(view) ?? 'not drawn')]];
+    const chart = node.querySelector('.lab-chart');
+    if (chart) return [['chart', chart.dataset.drawn ? chart.ariaLabel : 'not drawn']];
+    return [['html', node.textContent]];
+  }));
+"""
+
+
+@pytest.fixture(scope="module")
+def firefox():
+    options = webdriver.FirefoxOptions()
+    options.binary_location = shutil.which("firefox") or shutil.which("firefox-esr")
+    options.add_argument("--headless")
+    service = webdriver.FirefoxService(shutil.which("geckodriver"))
+    with webdriver.Firefox(options=options, service=service) as browser:
+        yield browser
+
+
+@pytest.fixture
+def open_lesson(request, address, labs):
+    def open_lesson(name):
+        if os.environ.get("REDISLAB_BROWSER") == "firefox":
+            browser = request.getfixturevalue("firefox")
+            browser.get(f"{address}/{name}.html")
+            return LessonPage(browser), list
+        reader = request.getfixturevalue("reader")
+        reader.open(f"{name}.html")
+        return LessonPage(reader.browser), reader.complaints
+
+    return open_lesson
+
+
+def tags(cell):
+    return cell.metadata.get("tags", [])
+
+
+def code_cells(notebook):
+    return [cell for cell in notebook.cells if cell.cell_type == "code"]
+
+
+def reference(lesson, site, folder, processors):
+    """Return the page's notebook with the outputs of a Jupyter kernel in the world `sim`."""
+    notebook = nbformat.read(site / "_sources" / f"{lesson.name}.ipynb", as_version=4)
+    settings = [cell for cell in notebook.cells if "parameters" in " ".join(tags(cell))]
+    if re.findall(r'(?m)^world = "(\w+)"', "\n".join(c.source for c in settings))[-1] == "sim":
+        return notebook
+    # A browser may count the processors of this machine differently; that's input, like the seed.
+    settings[-1].source += f'\nworld = "sim"\nimport os\nos.cpu_count = lambda: {processors}'
+    for cell in code_cells(notebook):
+        if NEEDS_MACHINE in tags(cell):
+            cell.source = "pass"
+    notebook.metadata["kernelspec"] = {"name": "python3", "display_name": "", "language": "python"}
+    nbformat.write(notebook, folder / "lesson.ipynb")
+    executed = papermill.execute_notebook(
+        folder / "lesson.ipynb",
+        None,
+        kernel_name="python3",
+        engine_name=engine.NAME,
+        progress_bar=False,
+        start_timeout=120,
+        execution_timeout=300,
+        folder=lesson.path.parent,
+        variables={**os.environ, "IPYTHONDIR": str(folder)},
+    )
+    make_static(executed, lesson.name)
+    return executed
+
+
+def outputs_of(cell):
+    """Return the outputs of a notebook's cell in the form of READ_OUTPUTS."""
+    found = []
+    for output in cell.outputs:
+        if output.output_type == "stream":
+            found.append(["text", output.text])
+        elif "text/html" not in output.data:
+            found.append(["text", output.data["text/plain"] + "\n"])
+        else:
+            page = BeautifulSoup(output.data["text/html"], "html.parser")
+            if chart := page.select_one(".lab-chart"):
+                found.append(["chart", chart["aria-label"]])
+            elif view := page.select_one(".redislab-view > script[type='application/json']"):
+                found.append(["recording", view.text])
+            else:
+                found.append(["html", page.text])
+    return found
+
+
+def comparable(outputs):
+    """Join adjacent text. Of a view only questions and verdicts are text; the rest is a picture."""
+    found = []
+    for kind, content in outputs:
+        if kind == "recording":
+            recording = json.loads(content)
+            is_text = recording["kind"] in {"predict", "check"}
+            found.append([kind, recording["meta"]] if is_text else ["view", ""])
+        elif kind == "text" and found and found[-1][0] == "text":
+            found[-1][1] += content
+        else:
+            found.append([kind, content])
+    return found
+
+
+def test_the_site_has_every_lesson_of_the_table_of_contents(site):
+    listed = {page for page in pages(ROOT) if page.startswith("notebooks/")}
+    with_cells = {
+        page.relative_to(site).with_suffix("").as_posix()
+        for page in site.glob("notebooks/**/*.html")
+        if 'class="cell_output' in page.read_text(encoding="utf-8")
+    }
+    assert listed
+    assert {lesson.name for lesson in LESSONS} == listed == with_cells
+
+
+@pytest.mark.slow
+@pytest.mark.timeout(900)
+@pytest.mark.parametrize("lesson", LESSONS, ids=lambda lesson: lesson.name)
+def test_every_cell_runs_and_prints_what_cpython_prints(lesson, site, open_lesson, tmp_path):
+    page, complaints = open_lesson(lesson.name)
+    before = page.cells()
+    last = max(at for at, cell in enumerate(before) if not cell["answer"])
+    page.run(OBSERVE, last)
+    page.run_cell(last)
+
+    cells = [cell for cell in page.cells() if not cell["answer"]]
+    assert [(cell["code"], cell["error"]) for cell in cells if cell["error"]] == []
+    assert cells[-1]["status"] == ""
+    assert sum(cell["solution"] for cell in cells) == 3
+    progress = page.run("return [...progress]")
+    assert f"Running cell {len(cells)} of {len(cells)}" in progress
+
+    shown = page.run(READ_OUTPUTS)
+    processors = page.run("return navigator.hardwareConcurrency")
+    expected = code_cells(reference(lesson, site, tmp_path, processors))
+    published = [cell for cell in before if not cell["answer"]]
+    differences = []
+    for cell, outputs, model, old in zip(cells, shown, expected, published, strict=True):
+        if NEEDS_MACHINE in tags(model):
+            assert "needs real ports or programs" in cell["needs_machine"], cell["code"]
+            assert all(kind == "published" for kind, _ in outputs), cell["code"]
+            assert (cell["text"], bool(cell["html"])) == (old["text"], bool(old["html"]))
+            continue
+        assert not cell["needs_machine"], f"this cell lacks the tag {NEEDS_MACHINE}: {cell['code']}"
+        in_page, in_jupyter = comparable(outputs), comparable(outputs_of(model))
+        if in_page != in_jupyter:
+            differences.append(f"{cell['code']}\npage:    {in_page}\nJupyter: {in_jupyter}")
+    assert not differences, "\n\n".join(differences)
+    assert complaints() == []
