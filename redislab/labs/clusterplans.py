@@ -12,6 +12,7 @@ from numbers import Integral
 
 from redislab.cluster.slots import lowest, numbers
 from redislab.labs.clusterstate import ClusterSnapshot, Sight
+from redislab.labs.refusals import refusal
 from redislab.labs.scenarios.reading import number
 from redislab.wire.bus import SLOTS
 
@@ -98,11 +99,12 @@ def reshard_plan(
     if not 0 < slots <= len(owners):
         if not owners:
             who = f"{source} has no slots" if source else f"no master but {target} has slots"
-            raise ValueError(f"{who} to give")
-        raise ValueError(
+            raise refusal(ValueError(f"{who} to give"))
+        error = ValueError(
             f"you can move 1 to {len(owners):,} slots, not {slots:,}; to move certain slots, give a"
             " list of their numbers"
         )
+        raise refusal(error, f"The other masters that answer have only {len(owners):,} slots.")
     found: list[tuple[int, str]] = []
     left, rest = slots, len(owners)
     for name, some in givers.items():
@@ -125,17 +127,18 @@ def check_agreed(now: ClusterSnapshot, plan: list[tuple[int, str]], target: str)
     sources = dict(plan)
     for slot, _, to in now.moving():
         if slot in sources and to not in {target, sources[slot]}:
-            raise ValueError(f"slot {slot} is on its way to {to}: finish that move first")
+            raise refusal(ValueError(f"slot {slot} is on its way to {to}: finish that move first"))
     masters = now.claims()
     for source in dict.fromkeys(sources.values()):
         some = sum(1 << slot for slot, owner in plan if owner == source)
         for each in now.members:
             seen = each.sights.get(source)
             if each.node.name in masters and (disputed := some & ~(seen.bits if seen else 0)):
-                raise ValueError(
+                error = ValueError(
                     f"{each.node.name} does not agree that {source} owns slot {lowest(disputed)}:"
                     " wait until the cluster has settled"
                 )
+                raise refusal(error)
 
 
 def slot_number(told: object) -> int:
@@ -160,12 +163,16 @@ def check_master(now: ClusterSnapshot, name: str, deed: str) -> None:
     """Raises ValueError unless a node is a master that answers; `deed` is what it should do."""
     own = _own_sight(now, name)
     if own is None:
-        raise ValueError(
+        error = ValueError(
             f"{name} does not answer, so it cannot {deed}: bring it back with restart, resume or"
             " heal, or name another master"
         )
+        raise refusal(error, f"{name} does not answer, so it cannot {deed}.")
     if own.master:
-        raise ValueError(f"{name} is a replica, so it cannot {deed}: name its master, {own.master}")
+        error = ValueError(
+            f"{name} is a replica, so it cannot {deed}: name its master, {own.master}"
+        )
+        raise refusal(error, f"{name} is a replica. Choose its master, {own.master}.")
 
 
 def check_removable(now: ClusterSnapshot, name: str) -> None:
@@ -203,13 +210,13 @@ def friend_for_newcomer(now: ClusterSnapshot) -> str:
     return friend
 
 
-def failover_advice(name: str, state: str, refusal: str) -> str:
+def failover_advice(name: str, state: str, reply: str) -> str:
     """Why CLUSTER FAILOVER failed at a node, and what would work; "" if there is no advice."""
     if state != "running":
         return f"{name} does not run: bring it back with restart or resume"
-    if "to a replica" in refusal:
-        return f"{refusal}: {name} is a master; name one of lab.replicas_of({name!r})"
-    return f"{refusal} (in the lab: how='force')" if "FORCE" in refusal else ""
+    if "to a replica" in reply:
+        return f"{reply}: {name} is a master; name one of lab.replicas_of({name!r})"
+    return f"{reply} (in the lab: how='force')" if "FORCE" in reply else ""
 
 
 def _own_sight(now: ClusterSnapshot, name: str) -> Sight | None:

@@ -14,6 +14,7 @@ import redis
 from redislab.labs.arguments import WorldName, WorldOptions, check_writable, directives_of
 from redislab.labs.base import Named
 from redislab.labs.network import Which, check_following, is_real
+from redislab.labs.refusals import refusal
 from redislab.labs.router import Router
 from redislab.labs.scenarios.history import whole_thing
 from redislab.labs.scenarios.kinds import NODES_MAX, REPLICATION, unusual
@@ -31,6 +32,7 @@ _SYNC_SECONDS = 30.0
 # How finely `write_for` spreads its writes.
 _STEP_SECONDS = 0.1
 KEYS_MAX = 100_000_000
+NO_MASTER = "No master is running, so writes fail. Restart or resume the master."
 
 
 @dataclass(frozen=True, slots=True)
@@ -193,7 +195,7 @@ class ReplicationLab(RecordedLab):
         """
         name = self.snapshot().master
         if not name:
-            raise LookupError("no node of this lab says that it is the master")
+            raise refusal(LookupError("no node of this lab says that it is the master"), NO_MASTER)
         return self.nodes[name]
 
     @property

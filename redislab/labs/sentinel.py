@@ -15,6 +15,7 @@ from redislab.labs.arguments import WorldName, WorldOptions, check_writable, war
 from redislab.labs.base import Named
 from redislab.labs.failover import FailoverLab
 from redislab.labs.network import Which, check_following, is_real, why_not_following
+from redislab.labs.refusals import refusal
 from redislab.labs.replication import follower
 from redislab.labs.scenarios.kinds import SENTINEL
 from redislab.labs.sentinelstate import Opinion, SentinelSnapshot, log_event, opinion
@@ -188,9 +189,9 @@ class SentinelLab(FailoverLab[Writer]):
         """
         name = self.ask().named
         if not name:
-            raise LookupError("no Sentinel answers, and only they name the master")
+            raise refusal(LookupError("no Sentinel answers, and only they name the master"))
         if name not in self.nodes:
-            raise LookupError(f"the Sentinels name no server of this lab, but {name}")
+            raise refusal(LookupError(f"the Sentinels name no server of this lab, but {name}"))
         return self.nodes[name]
 
     @property

@@ -16,6 +16,7 @@ import math
 from importlib import import_module
 from typing import Any
 
+from redislab.labs.refusals import refusal
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views import script
 from redislab.views.display import View
@@ -57,7 +58,9 @@ def take_over(recording: Recording | str | bytes, time: float | None = None) -> 
         recording = Recording.from_json(recording)
     scenario = recording.meta.get("scenario")
     if not scenario:
-        raise ValueError(f"this recording does not tell how it came about: {recording.title}")
+        raise refusal(
+            ValueError(f"this recording does not tell how it came about: {recording.title}")
+        )
     return revive(recording.kind, str(scenario), time, recording)
 
 
@@ -81,7 +84,7 @@ def revive(
         played: View = _shown(*SCRIPTED[kind]).played(told, math.inf if time is None else time)
         return played
     if kind not in VIEWS:
-        raise ValueError(f"a recording of the kind {kind!r} cannot come alive")
+        raise refusal(ValueError(f"a recording of the kind {kind!r} cannot come alive"))
     run = Scenario.from_json(scenario)
     module, name = VIEWS[kind]
     if run.lab == "stack":

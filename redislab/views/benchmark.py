@@ -18,10 +18,12 @@ from typing import Any, Protocol
 
 from redislab.benchmark.histogram import Histogram
 from redislab.benchmark.results import Result, Window
-from redislab.benchmark.settings import Settings, settings_for
+from redislab.benchmark.settings import BenchmarkError, Settings, settings_for
 from redislab.benchmark.virtual import coroutine
+from redislab.labs.refusals import refusal
 from redislab.views.controls import Control
 from redislab.views.display import View
+from redislab.views.errors import describe, require_open
 from redislab.views.fallback import fallback_for, line_chart_svg, table_html
 from redislab.views.recording import Frame, Json, Recorder, Recording
 
@@ -250,13 +252,17 @@ class BenchmarkDashboard(View):
 
             return Benchmark(settings)
 
+        def prepare(test: str, payload: int) -> None:
+            require_open(lab)
+            write_what_is_read(lab.client(), test, payload)
+
         return cls(
             start_run,
             host=lab.node.host,
             port=lab.node.port,
             seconds=seconds,
             background=lab.world != "sim",
-            prepare=lambda test, payload: write_what_is_read(lab.client(), test, payload),
+            prepare=prepare,
         )
 
     def start(
@@ -264,7 +270,7 @@ class BenchmarkDashboard(View):
     ) -> None:
         """Begin a run; `payload` in bytes.  Raises ValueError while another one goes on."""
         if self._thread is not None and self._thread.is_alive():
-            raise ValueError("a run is under way: stop it first")
+            raise refusal(ValueError("a run is under way: stop it first"))
         settings = settings_for(
             test,
             payload=payload,
@@ -324,9 +330,11 @@ class BenchmarkDashboard(View):
                 self.runs.add(window)
                 self.panel["progress"].value = window.start_s + window.duration_s
         except Exception as error:
+            if isinstance(error, BenchmarkError):  # worded like redis-benchmark's own messages
+                refusal(error)
             if not self._background:
                 raise
-            self.panel.complain("Start", f"{type(error).__name__}: {error}")
+            self.panel.complain("Start", describe(error))
 
 
 @fallback_for("benchmark")

@@ -15,7 +15,7 @@ from __future__ import annotations
 import html
 import time
 from collections.abc import Callable, Mapping
-from dataclasses import asdict, dataclass, field
+from dataclasses import dataclass, field
 from functools import partial
 from random import Random
 from typing import Any
@@ -34,6 +34,7 @@ from redislab.labs.byhand import (
     settle,
     silent_since,
 )
+from redislab.labs.refusals import refusal
 from redislab.labs.replication import ReplicationLab, ReplicationSnapshot
 from redislab.views.controls import Control
 from redislab.views.fallback import cell_text, fallback_for, table_html
@@ -157,7 +158,7 @@ class HandWatch(LabWatch):
             TimeoutError: the servers did not come in step.
         """
         if self.incident is not None and self.incident.run is None:
-            raise RuntimeError("the last incident is not over: count the losses first")
+            raise refusal(RuntimeError("the last incident is not over: count the losses first"))
         master = self._in_step()
         number = len(self.incidents) + 1
         chance = Random(f"incident/{self.lab.seed}/{number}")
@@ -267,7 +268,7 @@ class HandWatch(LabWatch):
         incident = self._under_way()
         left = (incident.fault or 0.0) + self.boot_seconds - self.lab.now
         if str(node) == incident.master and left > 0:
-            raise RuntimeError(f"the machine is still starting, for {left:.0f} s more")
+            raise refusal(RuntimeError(f"the machine is still starting, for {left:.0f} s more"))
 
         def start() -> None:
             self.lab.heal()
@@ -299,7 +300,8 @@ class HandWatch(LabWatch):
 
     def _under_way(self) -> Incident:
         if self.incident is None or self.incident.run is not None:
-            raise RuntimeError("no incident is under way: start one")
+            error = RuntimeError("no incident is under way: start one")
+            raise refusal(error, 'Nothing has failed yet. Press "let the master die" first.')
         return self.incident
 
     def _step(self, what: str, node: Named, action: Callable[[], object], detail: str = "") -> None:
@@ -319,7 +321,7 @@ class HandWatch(LabWatch):
             incident = self.incident
             over = incident is None or incident.run is not None
             seen = self._done if over else [*self._done, *(incident.seen() if incident else [])]
-            writes: list[Json] = [asdict(each) for each in seen]
+            writes: list[Json] = [each.to_plain() for each in seen]
             if writes != self.recorder.meta["writes"]:
                 self.recorder.set_meta(writes=writes)
             self.recorder.take_events(self._events())

@@ -13,8 +13,11 @@ from collections.abc import Mapping, Sequence
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
+import redis
+
 from redislab.labs.cluster import ClusterLab
 from redislab.labs.clusterstate import ClusterSnapshot, Member, Share, in_shares
+from redislab.labs.refusals import refusal
 from redislab.labs.writer import Lost
 from redislab.views.controls import Control
 from redislab.views.fallback import cell_text, fallback_for, table_html
@@ -196,7 +199,13 @@ class ClusterView(WriterView[ClusterLab]):
         ]
 
     def _failover(self) -> None:
-        self.watch.failover(self.node)
+        if self.lab.place.state(self.node) != "running":
+            raise refusal(ValueError(f"{self.node} is not running. Restart or resume it first."))
+        try:
+            self.watch.failover(self.node)
+        except redis.ResponseError as error:
+            # The lab adds advice for programmers to the reply, which it keeps as the cause.
+            raise error.__cause__ or error from None
 
     def _reshard(self) -> None:
         self.watch.reshard(self.node)

@@ -17,6 +17,7 @@ from __future__ import annotations
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any, Literal, TypeAlias, TypeGuard
 
+from redislab.labs.refusals import refusal
 from redislab.views.recording import Json
 
 Kind = Literal["button", "choice", "slider", "toggle", "check", "text", "number", "progress"]
@@ -126,14 +127,20 @@ class Control:
             for _, value in self._options:
                 if value == told:
                     return value
-        elif (self.kind == "check" and isinstance(told, bool)) or (
-            self.kind == "text" and isinstance(told, str)
-        ):
+        elif self.kind == "check" and isinstance(told, bool):
             return told
+        elif self.kind == "text" and isinstance(told, str):
+            return well_formed(told)
         elif self.kind == "number" and _is_whole(told):
             least = told if self.least is None else max(told, self.least)
             return int(least if self.most is None else min(least, self.most))
-        raise ValueError(f"{self.name} cannot be {told!r:.60}")
+        reason = "takes a whole number" if self.kind == "number" else "does not offer that value"
+        error = ValueError(f"{self.name} cannot be {told!r:.60}")
+        raise refusal(error, f'The field "{self.name}" {reason}.')
+
+    def resend(self) -> None:
+        """Send the value again, because a reader's field shows one that was not accepted."""
+        self._tell(value=self._value)
 
     def to_plain(self) -> dict[str, Json]:
         """As JSON has it, without what is as usual."""
@@ -147,6 +154,11 @@ class Control:
 
     def _tell(self, **changed: Json) -> None:
         self.listener({"type": "control", "control": self.name, **changed})
+
+
+def well_formed(text: str) -> str:
+    """Replace lone surrogates, which a browser's text can contain and UTF-8 cannot."""
+    return text.encode(errors="replace").decode()
 
 
 def _pairs(options: Iterable[Value | Option]) -> tuple[Option, ...]:
@@ -222,8 +234,14 @@ class Panel:
         if control is None:
             raise ValueError(f"there is no control {command.get('control')!r:.60}")
         if command.get("type") == "set":
-            value = control.accept(command.get("value"))
+            try:
+                value = control.accept(command.get("value"))
+            except ValueError:
+                control.resend()
+                raise
             if value == control.value:
+                if value != command.get("value"):  # a number beyond its bounds
+                    control.resend()
                 return
             control.value = value
         if control.do is not None:

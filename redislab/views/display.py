@@ -19,6 +19,7 @@ from typing import TYPE_CHECKING, Any
 
 from redislab.labs import registry
 from redislab.views.controls import Control, Panel
+from redislab.views.errors import describe
 from redislab.views.recording import Frame, Recorder, Recording
 from redislab.views.static import recording_html
 
@@ -29,7 +30,8 @@ if TYPE_CHECKING:
 _display_numbers = count(1)
 _NO_BUTTONS = (
     "<p>This is a replay without buttons: Python finds no <code>{missing}</code>. To get the"
-    ' live view, run <code>pip install "redislab[book]"</code> and restart the kernel.</p>'
+    " live view, run <code>%pip install anywidget ipywidgets</code> in a cell and restart the"
+    " kernel.</p>"
 )
 
 
@@ -92,19 +94,23 @@ class View:
         Args:
             label: of the control.
             action: what to do.
-            clears: whether what was said before is no longer of interest if this goes well.
+            clears: whether what was said before is no longer of interest.
 
         Returns:
             Whether it went well.
         """
+        if clears:
+            self.panel.complain()  # first, because an action that succeeds may leave a remark
         try:
+            self.before_action()
             action()
         except Exception as error:
-            self.panel.complain(label, " ".join(f"{type(error).__name__}: {error}".split()))
+            self.panel.complain(label, describe(error))
             return False
-        if clears:
-            self.panel.complain()
         return True
+
+    def before_action(self) -> None:
+        """Prepare for a control's action, or raise a refusal if no control can work now."""
 
     def take(self, command: Mapping[str, Any]) -> None:
         """Do what somebody who looks asks for; `channel.py` lists the commands."""

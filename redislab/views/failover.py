@@ -12,6 +12,7 @@ import html
 from typing import Any
 
 from redislab.labs.numbered import Write
+from redislab.labs.refusals import refusal
 from redislab.labs.sentinel import SentinelLab
 from redislab.labs.writer import Writer
 from redislab.views.controls import Control
@@ -104,23 +105,30 @@ class FailoverView(LabView):
         ]
 
     def _kill(self) -> None:
-        self.watch.kill(self.watch.master)
+        master = self.watch.master
+        if self.watch.lab.place.state(master) != "running":
+            raise refusal(ValueError(f"{master} is already down, and has no successor yet."))
+        self.watch.kill(master)
 
     def _start(self) -> None:
-        for node in self.watch.lab.snapshot().nodes:
-            if not node.up:
-                self.watch.restart(node.name)
+        down = [node.name for node in self.watch.lab.snapshot().nodes if not node.up]
+        if not down:
+            raise refusal(ValueError("All servers are running."))
+        for name in down:
+            self.watch.restart(name)
+
+    def _toggle(self, name: str) -> None:
+        up = {each.name: each.up for each in self.watch.lab.snapshot().nodes}
+        if name in up:
+            (self.watch.kill if up[name] else self.watch.restart)(name)
 
     def receive(self, message: dict[str, Any]) -> None:
         """A server that is pressed is killed, or started again; else a step of time."""
         if message.get("type") != "pick":
             super().receive(message)
             return
-        up = {each.name: each.up for each in self.watch.lab.snapshot().nodes}
         target = str(message.get("target"))
-        if target in up:
-            do = self.watch.kill if up[target] else self.watch.restart
-            self.act(target, lambda: do(target))
+        self.act(target, lambda: self._toggle(target))
 
 
 def _state(lab: SentinelLab) -> dict[str, Json]:

@@ -29,6 +29,7 @@ from redislab.labs.busmodel import (
     wake,
 )
 from redislab.labs.gossip import DEFAULT_TIMEOUT, most_messages
+from redislab.labs.refusals import refusal
 from redislab.views.controls import Control
 from redislab.views.fallback import fallback_for, table_html
 from redislab.views.recording import Json, Recorder, Recording
@@ -120,10 +121,10 @@ class GossipView(TimedView):
         """
         # The largest cluster to begin with has room for one more.
         if len(self.bus.nodes) > NODES_MAX:
-            raise ValueError(f"{len(self.bus.nodes)} nodes are as many as can be drawn")
+            raise refusal(ValueError(f"{len(self.bus.nodes)} nodes are as many as can be drawn"))
         talking = [node.number for node in self.bus.nodes if node.number not in self.bus.silent]
         if not talking:
-            raise ValueError("all nodes are silent: nobody would hear of a new one")
+            raise refusal(ValueError("all nodes are silent: nobody would hear of a new one"))
         friend = talking[0]
         new = name_of(add(self.bus, friend))
         self.recorder.set_meta(names=self.names)
@@ -207,8 +208,8 @@ class GossipView(TimedView):
             [
                 self.button("add a node", self.add, "CLUSTER MEET with one of them"),
                 Control("choice", "node", options=map(str, self.names), width="190px"),
-                self.button("silence", lambda: self.silence(self._node), "it says nothing more"),
-                self.button("wake", lambda: self.wake(self._node), "it talks again"),
+                self.button("silence", self._silence, "it says nothing more"),
+                self.button("wake", self._wake, "it talks again"),
             ],
             [
                 *self.time_controls(),
@@ -226,6 +227,16 @@ class GossipView(TimedView):
     @property
     def _node(self) -> str:
         return str(self.panel["node"].value)
+
+    def _silence(self) -> None:
+        if self._find(self._node) in self.bus.silent:
+            raise refusal(ValueError(f"{self._node} is already silent."))
+        self.silence(self._node)
+
+    def _wake(self) -> None:
+        if self._find(self._node) not in self.bus.silent:
+            raise refusal(ValueError(f"{self._node} is not silent."))
+        self.wake(self._node)
 
     def _trust(self) -> None:
         self.trust(others=self.panel[BELIEVE].value)

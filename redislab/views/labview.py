@@ -15,9 +15,10 @@ from collections.abc import Callable
 from contextlib import suppress
 from threading import Event as Flag
 from threading import RLock, Thread
-from typing import Any, ClassVar, Self
+from typing import Any, ClassVar, Literal, Self
 
 from redislab.labs.network import NetworkLab
+from redislab.labs.refusals import refusal
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.controls import Control
 from redislab.views.recording import Frame, Recorder, Recording
@@ -27,6 +28,19 @@ SAMPLE_SECONDS = 0.25  # between two frames while time passes
 SAMPLES_MAX = 240  # of one `run_for`: a long wait is sampled more coarsely
 TICK_SAMPLES_MAX = 4  # of one step
 TICK_WORK_SECONDS = 0.25  # a step that takes longer is cut short
+
+Signal = Literal["kill", "pause", "resume"]
+
+
+def check_signal(lab: Any, node: str, action: Signal) -> None:
+    """Raise a refusal if a signal would not change a node, so that its button gives an answer."""
+    state = lab.place.state(node)
+    if state not in {"running", "paused"}:
+        raise refusal(ValueError(f'{node} is not running. Press "restart" to bring it back.'))
+    if (action, state) == ("pause", "paused"):
+        raise refusal(ValueError(f"{node} is already paused."))
+    if (action, state) == ("resume", "running"):
+        raise refusal(ValueError(f"{node} is not paused."))
 
 
 class LabWatch(ABC):
@@ -191,15 +205,10 @@ class LabView(TimedView):
         """The rows of buttons; none for a view that is closed."""
         return [] if self._closed.is_set() else super().controls()
 
-    def act(self, label: str, action: Callable[[], object], *, clears: bool = True) -> bool:
-        """Do what a control says. A lab that is closed is reopened first, if that is possible."""
-
-        def act() -> None:
-            if self.watch.lab.closed:
-                self.reopen()
-            action()
-
-        return super().act(label, act, clears=clears)
+    def before_action(self) -> None:
+        """Reopen a lab that is closed, if that is possible."""
+        if self.watch.lab.closed:
+            self.reopen()
 
     def reopen(self) -> None:
         """Go on although the lab is closed.
@@ -207,17 +216,21 @@ class LabView(TimedView):
         Raises:
             RuntimeError: nothing is left to go on with.
         """
-        raise RuntimeError("the lab is closed; run its cell again")
+        raise refusal(RuntimeError("the lab is closed; run its cell again"))
 
     def node_row(self) -> list[Control]:
         """A node to choose, and what can be done to it."""
         return [
             Control("choice", "node", options=self._nodes()),
-            self.button("kill -9", lambda: self.watch.kill(self.node), "kill the process"),
+            self.button("kill -9", lambda: self._signal("kill"), "kill the process"),
             self.button("restart", lambda: self.watch.restart(self.node), "start it again"),
-            self.button("pause", lambda: self.watch.pause(self.node), "SIGSTOP: it stands still"),
-            self.button("resume", lambda: self.watch.resume(self.node), "SIGCONT"),
+            self.button("pause", lambda: self._signal("pause"), "SIGSTOP: it stands still"),
+            self.button("resume", lambda: self._signal("resume"), "SIGCONT"),
         ]
+
+    def _signal(self, action: Signal) -> None:
+        check_signal(self.watch.lab, self.node, action)
+        getattr(self.watch, action)(self.node)
 
     def link_row(self) -> list[Control]:
         """A link to choose, and what can be done to links."""

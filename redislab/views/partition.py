@@ -19,10 +19,12 @@ from typing import Any, Self
 
 import redis
 
+from redislab.labs.refusals import refusal
 from redislab.labs.sentinel import SentinelLab
 from redislab.labs.sentinelstate import Opinion, SentinelSnapshot
 from redislab.labs.writer import Lost, Writer
 from redislab.views.controls import Control
+from redislab.views.errors import describe, require_open
 from redislab.views.fallback import fallback_for, table_html
 from redislab.views.labview import LabView, LabWatch
 from redislab.views.recording import Frame, Json, Recorder, Recording
@@ -224,9 +226,11 @@ class PartitionWatch(LabWatch):
             raise ValueError(f"no host {unknown[0]!r}; there are {', '.join(self.hosts)}")
         last = self.rounds[-1]
         if self.is_cut:
-            raise ValueError("the network is cut: heal it before anybody changes sides")
+            raise refusal(ValueError("the network is cut: heal it before anybody changes sides"))
         if last.lost is None and last.answers is not None:
-            raise ValueError("you have already answered for these sides: cut the network now")
+            raise refusal(
+                ValueError("you have already answered for these sides: cut the network now")
+            )
         if last.lost is not None:
             self._begin_round(dict(last.sides))
         self.rounds[-1].sides.update(dict.fromkeys(map(str, hosts), side))
@@ -241,10 +245,11 @@ class PartitionWatch(LabWatch):
         """
         last = self.rounds[-1]
         if last.answers is not None:
-            raise ValueError("you have already answered for these sides")
+            raise refusal(ValueError("you have already answered for these sides"))
         for key in QUESTIONS:
             if answers.get(key) not in CHOICES:
-                raise ValueError(f"{key}: one of {', '.join(CHOICES)}, not {answers.get(key)!r}")
+                error = ValueError(f"{key}: one of {', '.join(CHOICES)}, not {answers.get(key)!r}")
+                raise refusal(error, "Answer all four questions first.")
         last.answers = {key: answers[key] for key in QUESTIONS}
         self._show()
 
@@ -259,7 +264,7 @@ class PartitionWatch(LabWatch):
             ValueError: the network is cut already.
         """
         if self.is_cut:
-            raise ValueError("the network is cut already: heal it first")
+            raise refusal(ValueError("the network is cut already: heal it first"))
         if self.rounds[-1].lost is not None:
             self._begin_round(dict(self.rounds[-1].sides))
         self._foretell()
@@ -287,9 +292,8 @@ class PartitionWatch(LabWatch):
         ends = self.lab.now + SETTLE_SECONDS
         while not self.lab.snapshot().settled:
             if self.lab.now >= ends:
-                raise TimeoutError(
-                    f"the lab had not recovered {SETTLE_SECONDS:g} s after the cut was healed"
-                )
+                text = f"the lab had not recovered {SETTLE_SECONDS:g} s after the cut was healed"
+                raise refusal(TimeoutError(text))
             self.let_pass(STEP_SECONDS)
         last = self.rounds[-1]
         if last.outcome is None:
@@ -417,8 +421,8 @@ class PartitionWatch(LabWatch):
                 client: Any = self.lab.sentinel_client(each, at=OBSERVER, decode_responses=True)
                 try:
                     return str(client.execute_command("SENTINEL", "CKQUORUM", self.lab.service))
-                except redis.ResponseError as refusal:
-                    return str(refusal)
+                except redis.ResponseError as reply:
+                    return str(reply)
         return ""
 
     def _lost(self) -> list[Lost]:
@@ -503,9 +507,10 @@ class PartitionView(LabView):
     def receive(self, message: dict[str, Any]) -> None:
         """Take the reader's answers from the drawing."""
         try:
+            require_open(self.watch.lab)
             self.watch.answer(**message["answers"])
-        except (ValueError, RuntimeError) as refusal:  # the latter of a lab that is closed
-            self.tell(str(refusal))
+        except Exception as error:
+            self.tell(describe(error))
 
     def _pass_on(self) -> None:
         """Tell those who look of the rounds; of frames they are told as they come."""
@@ -527,7 +532,7 @@ class PartitionView(LabView):
         """A reader who cuts has answered before."""
         last = self.watch.rounds[-1]
         if last.answers is None or last.lost is not None:
-            raise ValueError("first answer the questions under the two sides")
+            raise refusal(ValueError("first answer the questions under the two sides"))
         self.watch.split()
 
 

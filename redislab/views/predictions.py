@@ -17,11 +17,14 @@ the run did goes into `seen`. The page shows it beside the answer and says so wh
 from __future__ import annotations
 
 import html
+import math
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any, Literal, TypeAlias
 
+from redislab.labs.refusals import refusal
 from redislab.views.display import View
+from redislab.views.errors import describe
 from redislab.views.fallback import fallback_for
 from redislab.views.recording import Json, Recorder, Recording
 from redislab.views.static import recording_html
@@ -50,12 +53,13 @@ class Question:
         """The answer as it will be compared; raises ValueError for one that cannot be given."""
         if self.choices:
             if answer not in self.choices:
-                raise ValueError(f"{answer!r} is none of the choices {self.choices}")
+                error = ValueError(f"{answer!r} is none of the choices {self.choices}")
+                raise refusal(error, "Pick one of the choices.")
             return answer
         try:
             return float(answer)
         except ValueError:
-            raise ValueError(f"{answer!r} is not a number") from None
+            raise refusal(ValueError(f"{answer!r} is not a number")) from None
 
     def judge(self, guess: Answer | None, answer: Answer) -> Outcome:
         """Compare a guess with the answer; None is a reader who did not guess."""
@@ -152,8 +156,11 @@ class Prediction(View):
     def commit(self, guess: Answer) -> None:
         """Answer.  Raises ValueError for an answer that cannot be given or for a second one."""
         if self.guess is not None:
-            raise ValueError(f"already answered: {self.question.show(self.guess)}")
-        self.guess = self.question.accept(guess)
+            raise refusal(ValueError(f"already answered: {self.question.show(self.guess)}"))
+        accepted = self.question.accept(guess)
+        if isinstance(accepted, float) and not math.isfinite(accepted):  # JSON cannot hold it
+            raise refusal(ValueError("the answer must be a finite number"))
+        self.guess = accepted
         self.recorder.set_meta(guess=self.guess)
 
     def receive(self, message: dict[str, Any]) -> None:
@@ -161,7 +168,7 @@ class Prediction(View):
         try:
             self.commit(message["guess"])
         except ValueError as error:
-            self.tell(str(error))
+            self.tell(describe(error))
 
     def text(self) -> str:
         """The question and its choices, for a terminal."""

@@ -16,10 +16,12 @@ from dataclasses import dataclass, field
 from typing import Any, ClassVar
 
 from redislab.labs.load import Kind, Load, Request
+from redislab.labs.refusals import refusal
 from redislab.labs.ring import RingLab
 from redislab.labs.ringstate import ProxyState, RingSnapshot
 from redislab.labs.scenarios.actions import Action
 from redislab.views.controls import Control
+from redislab.views.errors import without_class_name
 from redislab.views.fallback import cell_text, fallback_for, table_html
 from redislab.views.recording import TIME_DIGITS, Frame, Json, Recorder, Recording
 from redislab.views.scenarios import ScenarioView, ScenarioWatch
@@ -136,7 +138,7 @@ class ProxyWatch(ScenarioWatch[RingLab]):
             {"name": name, "kind": tally.load.kind, "buckets": _buckets(tally, errors)}
             for name, tally in self._tallies.items()
         ]
-        self.recorder.set_meta(loads=loads, errors=list(errors))
+        self.recorder.set_meta(loads=loads, errors=[without_class_name(each) for each in errors])
 
     def again(self, action: Action) -> None:
         """Do what was done; the proxies' answers are what rates are counted from."""
@@ -259,6 +261,11 @@ class ProxyView(ScenarioView[RingLab]):
         self.offer()
 
     def _remove_shard(self) -> None:
+        shards = [each.name for each in self.lab.shards]
+        if self.node not in shards:
+            raise refusal(ValueError(f"{self.node} is not a shard. Choose a shard as the node."))
+        if len(shards) == 1:
+            raise refusal(ValueError(f"{self.node} is the only shard, and a pool needs one."))
         self.watch.remove_shard(self.node)
         self.offer()
 

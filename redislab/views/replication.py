@@ -11,23 +11,27 @@ A node that does not answer is shown with the last that it said of itself.
 from __future__ import annotations
 
 import html
-from collections.abc import Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import asdict, dataclass, replace
 from typing import Any
 
-from redislab.labs.replication import Follower, ReplicationLab, ReplicationSnapshot
+from redislab.labs.refusals import refusal
+from redislab.labs.replication import NO_MASTER, Follower, ReplicationLab, ReplicationSnapshot
 from redislab.labs.sentinelstate import SentinelSnapshot
 from redislab.labs.snapshot import NodeSnapshot
 from redislab.views.controls import Control
+from redislab.views.errors import describe
 from redislab.views.fallback import cell_text, fallback_for, line_chart_svg, table_html
 from redislab.views.labview import SAMPLE_SECONDS, SAMPLES_MAX
 from redislab.views.recording import Frame, Json, Recorder, Recording
 from redislab.views.scenarios import ScenarioView, ScenarioWatch
+from redislab.worlds.base import CLIENT
 
 FRAMES_MAX = 300  # of one recording: a frame of four nodes is about 600 bytes of JSON
 KEYS_AT_ONCE = 1000  # what the button writes
 WRITE_RATES = (0, 1_000, 10_000, 50_000, 100_000, 500_000)  # bytes a second, on the slider
 WRITE_RATE = 50_000  # where the slider begins
+WRITES = "writes"  # the slider's label
 
 
 @dataclass(frozen=True)
@@ -223,6 +227,17 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
 
     # -- what the buttons do -----------------------------------------------------------------------
 
+    def check_writable(self) -> None:
+        """Raise a refusal if, as of the last frame, the client cannot reach a master.
+
+        Trying anyway would make the lab's clock jump by the client's timeouts.
+        """
+        master = self._ring.master
+        if not master:
+            raise refusal(LookupError(NO_MASTER))
+        if any({CLIENT, master} == set(pair) for pair in self.lab.cuts):
+            raise refusal(ConnectionError(f"The client is cut off from {master}, so writes fail."))
+
     def write_keys(self, count: int = KEYS_AT_ONCE, size: int = 100) -> None:
         """SET `count` new keys with values of `size` bytes on the master.
 
@@ -285,7 +300,7 @@ class _ReplicationView(ScenarioView[ReplicationLab]):
             self.node_row(),
             self.link_row(),
             [
-                Control("slider", "writes", options=rates, value=WRITE_RATE),
+                Control("slider", WRITES, options=rates, value=WRITE_RATE),
                 *self.time_controls(),
                 *self.run_buttons(),
                 self.button("write 1,000 keys", self._write, "1,000 SET to the master"),
@@ -293,16 +308,39 @@ class _ReplicationView(ScenarioView[ReplicationLab]):
         ]
 
     def _write(self) -> None:
+        self.watch.check_writable()
         self.watch.write_keys()
 
     def _run(self, seconds: float) -> None:
-        self.watch.run_for(seconds, float(self.panel["writes"].value))
+        self._pass(seconds, self.watch.run_for, self.watch.let_pass)
 
     def pass_time(self, seconds: float) -> None:
         """Let a short time pass, writing."""
-        rate = float(self.panel["writes"].value)
-        lab = self.watch.lab
-        self.watch.tick(seconds, (lambda span: lab.write_for(span, rate)) if rate else None)
+        watch = self.watch
+        watch.tick(seconds, lambda span: self._pass(span, watch.lab.write_for, watch.step))
+
+    def _pass(
+        self,
+        seconds: float,
+        write: Callable[[float, float], object],
+        wait: Callable[[float], object],
+    ) -> None:
+        """Let time pass with writes at the slider's rate, or without them if they fail."""
+        rate = float(self.panel[WRITES].value)
+        ends = self.lab.now + seconds
+        problem = ""
+        if not rate:
+            wait(seconds)
+        else:
+            try:
+                self.watch.check_writable()
+                write(seconds, rate)
+            except Exception as error:
+                problem = describe(error)
+                wait(max(0.0, ends - self.lab.now))
+        # The answer to a button is more recent news than this, and stays.
+        if self.panel.complaint[0] in {"", WRITES}:
+            self.panel.complain(WRITES if problem else "", problem)
 
 
 class TopologyView(_ReplicationView):

@@ -12,6 +12,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from redislab.labs.refusals import refusal
 from redislab.ring.distributions import CIRCLE, points_of
 from redislab.ring.others import Modulo
 from redislab.ring.ring import Ring
@@ -162,11 +163,11 @@ class RingView(View):
         """
         name = node.strip()
         if not name:
-            raise ValueError("a node has a name")
+            raise refusal(ValueError("a node has a name"), "Type a name for the node first.")
         if len(name) > NAME_MAX:
-            raise ValueError(f"a name has {NAME_MAX} characters at most, not {len(name)}")
+            raise refusal(ValueError(f"a name has {NAME_MAX} characters at most, not {len(name)}"))
         if len(self.ring.nodes) >= NODES_MAX:
-            raise ValueError(f"there is room for {NODES_MAX} nodes")
+            raise refusal(ValueError(f"there is room for {NODES_MAX} nodes"))
         ring = self.ring.add(name, _weight(weight))
         return self._step(f"add {name}", ring if self._is_given else self._made(ring.weights))
 
@@ -179,7 +180,8 @@ class RingView(View):
         """
         self._check(node)
         if len(self.ring.nodes) == 1:
-            raise ValueError(f"{node} is the last node: nobody would be left to have the keys")
+            error = ValueError(f"{node} is the last node: nobody would be left to have the keys")
+            raise refusal(error, f'"{node}" is the last node, and the keys need one.')
         ring = self.ring.remove(node)
         return self._step(f"remove {node}", ring if self._is_given else self._made(ring.weights))
 
@@ -204,7 +206,7 @@ class RingView(View):
     def find(self, key: str) -> str:
         """Show where a key goes, and return the node that has it; raises ValueError for no key."""
         if not key:
-            raise ValueError("a key has at least one character")
+            raise refusal(ValueError("a key has at least one character"))
         self._looked = key
         self._record(f"find {key}")
         return self.ring.owner(key)
@@ -252,7 +254,10 @@ class RingView(View):
         ]
 
     def _add(self) -> None:
-        self.add(self.panel["node"].value)
+        name = self.panel["node"].value.strip()
+        if name in self.ring.nodes:
+            raise refusal(ValueError(f'There is already a node "{name}". Type another name.'))
+        self.add(name)
 
     def _remove(self) -> None:
         self.remove(self.panel["chosen"].value)

@@ -7,19 +7,29 @@ there on with a new lab of the same past. A reader takes the run along as a scen
 
 from __future__ import annotations
 
+import re
 from collections.abc import Callable, Mapping
 from typing import Any, Generic, TypeVar
 from weakref import WeakSet
 
 from redislab.labs import registry
+from redislab.labs.refusals import refusal
 from redislab.labs.scenarios.actions import Action
 from redislab.labs.scenarios.recorded import RecordedLab
 from redislab.labs.scenarios.scenario import Scenario
+from redislab.server.configuration.file import ConfigError
+from redislab.views.errors import describe
 from redislab.views.labview import SAMPLE_SECONDS, SAMPLES_MAX, LabView, LabWatch
 from redislab.views.recording import Json, Recorder, Recording
 from redislab.worlds.base import WorldError
 
 AnyLab = TypeVar("AnyLab", bound=RecordedLab)
+
+IMPORT_SECONDS_MAX = 24 * 3600  # no control answers while an imported scenario is played
+_NOT_SAVED = "This run is too large or too unusual to be saved or repeated."
+# Validation errors quote the file's values as Python spells them.
+_IN_JSON = {"None": "null", "True": "true", "False": "false"}
+_CONSTANT = re.compile(rf"\b({'|'.join(_IN_JSON)})\b")
 
 
 class Returning:
@@ -131,9 +141,13 @@ class ScenarioView(LabView, Generic[AnyLab]):
             WorldError: outside `sim`, where a run cannot be repeated.
         """
         self._check_sim()
-        before = self.lab.scenario()
+        try:
+            before = self.lab.scenario()
+        except ValueError as error:
+            refusal(error, _NOT_SAVED)
+            raise
         self._play_out(before, before.seconds if time is None else time, self.recording)
-        self.tell(f"Forked at {self.lab.now:.2f} s. What you see is view.lab; lab is as it was.")
+        self.tell(f"Forked at {self.lab.now:.2f} s. The controls now act on the fork.")
         return self.lab
 
     def load(self, scenario: Scenario | str | bytes) -> AnyLab:
@@ -148,7 +162,7 @@ class ScenarioView(LabView, Generic[AnyLab]):
         """
         self._check_sim()
         self._play_out(self.lab.read_scenario(scenario), None)
-        self.tell(f"Imported a scenario of {self.lab.now:.2f} s. What you see is view.lab.")
+        self.tell(f"Imported a scenario of {self.lab.now:.2f} s. The controls now act on it.")
         return self.lab
 
     def reopen(self) -> None:
@@ -160,13 +174,16 @@ class ScenarioView(LabView, Generic[AnyLab]):
         if self.lab.world != "sim" or self._closed.is_set():
             super().reopen()
         self.fork()
-        self.tell("The lab was closed. This is a new one with the same past, view.lab.")
+        self.tell("The lab was closed. This is a new one with the same past.")
 
     def _check_sim(self) -> None:
         if self._closed.is_set():
-            raise RuntimeError("this view is closed: run its cell again")
+            raise refusal(RuntimeError("this view is closed: run its cell again"))
         if self.lab.world != "sim":
-            raise WorldError(f"a run in the world {self.lab.world!r} cannot be repeated: use 'sim'")
+            error = WorldError(
+                f"a run in the world {self.lab.world!r} cannot be repeated: use 'sim'"
+            )
+            raise refusal(error, "A run in real time cannot be repeated.")
 
     def _play_out(
         self, scenario: Scenario, until: float | None, seen: Recording | None = None
@@ -189,9 +206,12 @@ class ScenarioView(LabView, Generic[AnyLab]):
         if kind == "fork":
             self._take_along("Fork from here", lambda: self.fork(float(message["time"])))
         elif kind == "scenario":
-            self.send({"type": "scenario", **self.watch.run_to_take_along()})
+            run = self.watch.run_to_take_along()
+            self.send({"type": "scenario", **run})
+            if not run:
+                self.tell(_NOT_SAVED)
         elif kind == "load":
-            self._take_along("Import scenario", lambda: self.load(str(message["text"])))
+            self._take_along("Import scenario", lambda: self._import(str(message["text"])))
         else:
             super().receive(message)
 
@@ -200,4 +220,31 @@ class ScenarioView(LabView, Generic[AnyLab]):
         try:
             action()
         except Exception as error:
-            self.tell(f"{label}: " + " ".join(f"{error}".split()))
+            self.tell(f"{label}: {describe(error)}")
+
+    def _import(self, text: str) -> None:
+        """Load a reader's file, which may contain anything."""
+        self._check_sim()
+        try:
+            scenario = self.lab.read_scenario(text)
+        except ValueError as error:
+            raise refusal(error, f"The file cannot be used: {_problem_with_file(error)}") from None
+        if scenario.seconds > IMPORT_SECONDS_MAX:
+            raise refusal(ValueError("This scenario is longer than a day, too long to play here."))
+        try:
+            self.load(scenario)
+        except Exception as error:  # options of actions are checked only by the lab's own methods
+            why = "a setting or an action does not fit its lab"
+            if isinstance(error, ConfigError):
+                why = f"Redis rejects its configuration: {error}"
+            raise refusal(ValueError(f"This scenario cannot be played: {why}")) from error
+
+
+def _problem_with_file(error: ValueError) -> str:
+    """Word a validation error in the terms of the JSON file."""
+    cause: BaseException | None = error
+    while cause is not None:
+        if isinstance(cause, TypeError):  # whose message is Python's own
+            return "a setting has a value of the wrong type"
+        cause = cause.__context__
+    return _CONSTANT.sub(lambda found: _IN_JSON[found[0]], str(error))

@@ -22,6 +22,7 @@ from redislab.labs.sentinel import SentinelLab
 from redislab.labs.sentinelstate import Opinion, SentinelSnapshot
 from redislab.labs.writer import Lost, Writer
 from redislab.views.controls import Control
+from redislab.views.errors import without_class_name
 from redislab.views.fallback import cell_text, fallback_for, table_html
 from redislab.views.recording import TIME_DIGITS, Frame, Json, Recorder, Recording
 from redislab.views.replication import NodeState, node_states
@@ -87,6 +88,10 @@ class Stretch:
     node: str = ""
     detail: str = ""
     found: float | None = None
+
+    def to_plain(self) -> dict[str, Json]:
+        """Return it as the drawing takes it."""
+        return asdict(self) | {"detail": without_class_name(self.detail)}
 
     def joins(self, other: Stretch) -> bool:
         """Whether another stretch, the next one, is the same one going on."""
@@ -191,7 +196,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
             seen: list[Stretch] = []
             for writer in self.lab.writers:
                 seen += self._stretches_of(writer)
-            self.recorder.set_meta(writes=[asdict(each) for each in seen])
+            self.recorder.set_meta(writes=[each.to_plain() for each in seen])
             state: dict[str, Json] = {
                 "master": snapshot.named,
                 "nodes": [asdict(each) for each in nodes],

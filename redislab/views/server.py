@@ -11,6 +11,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import asdict, dataclass
+from functools import partial
 from threading import Event as Flag
 from threading import Lock, Thread
 from typing import Any, Self
@@ -18,7 +19,9 @@ from typing import Any, Self
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.views.controls import Control
 from redislab.views.display import View
+from redislab.views.errors import require_open
 from redislab.views.fallback import fallback_for, last_frame_table, line_chart_svg
+from redislab.views.labview import Signal, check_signal
 from redislab.views.recording import Json, Recorder, Recording
 from redislab.views.scenarios import Returning
 from redislab.worlds.base import Event
@@ -265,10 +268,14 @@ class ServerView(View):
         watch = self.watch
         row = [
             self.button("write 1,000 keys", watch.write_keys, "SET a thousand keys of 100 bytes"),
-            self.button("kill -9", watch.kill, "kill the process"),
+            self.button("kill -9", partial(self._signal, "kill"), "kill the process"),
             self.button("restart", watch.restart, "start it again"),
-            self.button("pause", watch.pause, "SIGSTOP: it stands still, connections stay open"),
-            self.button("resume", watch.resume, "SIGCONT"),
+            self.button(
+                "pause",
+                partial(self._signal, "pause"),
+                "SIGSTOP: it stands still, connections stay open",
+            ),
+            self.button("resume", partial(self._signal, "resume"), "SIGCONT"),
             self.button("cut", watch.cut, "cut the network between client and node"),
             self.button("heal", watch.heal, "undo the cut"),
         ]
@@ -278,6 +285,14 @@ class ServerView(View):
                 self.button("run 10 s", lambda: watch.run_for(10.0), "let ten seconds pass"),
             ]
         return [row]
+
+    def before_action(self) -> None:
+        """Refuse if the lab is closed."""
+        require_open(self.watch.lab)
+
+    def _signal(self, action: Signal) -> None:
+        check_signal(self.watch.lab, str(self.watch.lab.node), action)
+        getattr(self.watch, action)()
 
     def _keep_sampling(self) -> None:
         while not self._closed.wait(SAMPLE_EVERY) and not self.watch.lab.closed:

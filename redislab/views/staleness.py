@@ -13,6 +13,7 @@ from redislab.labs.replication import ReplicationLab
 from redislab.labs.staleness import Reads, law, stale_reads
 from redislab.views.controls import Control
 from redislab.views.display import View
+from redislab.views.errors import require_open
 from redislab.views.fallback import fallback_for, line_chart_svg, table_html
 from redislab.views.recording import Frame, Json, Recorder, Recording
 
@@ -113,6 +114,10 @@ class StaleReadMeter(View):
             [Control("slider", "writes to a key", options=rates, value=10.0, width=WIDE)],
             [self.button(f"Measure {self.seconds:g} s", self._measure)],
         ]
+
+    def before_action(self) -> None:
+        """Refuse if the lab is closed."""
+        require_open(self.lab)
 
     def _measure(self) -> None:
         self.measure(self.panel["lag"].value, self.panel["writes to a key"].value)

@@ -11,6 +11,7 @@ from __future__ import annotations
 from abc import ABC, abstractmethod
 from typing import Any
 
+from redislab.labs.refusals import refusal
 from redislab.views.controls import Control
 from redislab.views.display import View
 from redislab.views.recording import Recorder
@@ -70,7 +71,8 @@ class TimedView(View, ABC):
             RuntimeError: time is not in this view's hands.
         """
         if not self._steps_time or self.is_over:
-            raise RuntimeError("this view cannot let time run: its lab is closed or in real time")
+            error = RuntimeError("this view cannot let time run: its lab is closed or in real time")
+            raise refusal(error)
         if speed is not None and speed not in SPEEDS:
             raise ValueError(f"there are the speeds {', '.join(f'{each:g}' for each in SPEEDS)}")
         if speed is not None and "speed" in self.panel:

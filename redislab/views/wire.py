@@ -12,7 +12,10 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass
 from typing import Any, Literal
 
+from redislab.labs.refusals import refusal
+from redislab.views.controls import well_formed
 from redislab.views.display import View
+from redislab.views.errors import describe
 from redislab.views.fallback import fallback_for, table_html
 from redislab.views.recording import Frame, Json, Recorder, Recording
 from redislab.wire.replies import ReplyParser
@@ -273,9 +276,9 @@ class Conversation:
             words = [one.encode() if isinstance(one, str) else one for one in command]
             label = " ".join(printable(word) for word in words)
         if words is None:
-            raise ValueError("Invalid argument(s)")
+            raise refusal(ValueError("Invalid argument(s)"))
         if not words:
-            raise ValueError("an empty command")
+            raise refusal(ValueError("an empty command"))
         return self.say_bytes(bulks(words), label)
 
     def say_bytes(self, data: bytes, label: str = "") -> bytes:
@@ -357,9 +360,9 @@ class WireView(View):
             self.tell("The lab is closed: run its cell again.")
             return
         try:
-            self.say(str(message.get("command", "")))
+            self.say(well_formed(str(message.get("command", ""))))
         except Exception as error:
-            self.tell(f"{type(error).__name__}: {error}")
+            self.tell(describe(error))
         else:
             self.tell("")
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import Any
 
+from redislab.labs.refusals import refusal
 from redislab.labs.writer import Lost
 from redislab.views.controls import Control
 from redislab.views.scenarios import AnyLab, ScenarioView, ScenarioWatch
@@ -44,4 +45,7 @@ class WriterView(ScenarioView[AnyLab]):
         self.watch.start_writer()
 
     def _find_lost(self) -> None:
+        lab: Any = self.watch.lab
+        if not lab.writers:
+            raise refusal(ValueError('No client has written yet. Press "start a client" first.'))
         self.watch.find_lost()

@@ -377,7 +377,7 @@ def test_lesson_1_runs_and_its_widgets_answer(workbench):
     workbench.button(view, "kill -9").click()
     workbench.says(view, ".rl-stage > svg", "is down")
     workbench.button(view, "write 1,000 keys").click()
-    workbench.says(view, ".widget-html-content", "ConnectionError")
+    workbench.says(view, ".widget-html-content", "The server cannot be reached")
     workbench.button(view, "restart").click()
     workbench.says(view, ".rl-stage > svg", "is up: ")
 
@@ -555,7 +555,7 @@ def test_time_runs_while_a_reader_looks_and_goes_back_to_where_it_is_forked(work
     workbench.says(view, ".rl-said", "Imported a scenario of 12.3")
     (folder / "bad.json").write_text('{"version": 3}')
     field.send_keys(str(folder / "bad.json"))
-    workbench.says(view, ".rl-said", "Import scenario: this is version 3")
+    workbench.says(view, ".rl-said", "The file cannot be used: this is version 3")
     workbench.says(view, ".rl-clock", "/ 12.3")
 
 

@@ -187,11 +187,11 @@ def test_views_of_a_lab_that_is_closed_show_what_was_and_say_what_is(world):
         for press in buttons_of(each.widget):
             each.panel.complain()
             press.click()
-            assert "the lab is closed" in each.panel.complaint[1], press.description
+            assert "The lab is closed" in each.panel.complaint[1], press.description
     said = []
     parted.tell = said.append
     parted.receive({"answers": dict.fromkeys(QUESTIONS, "both")})
-    assert said == ["the lab is closed"]
+    assert said == ["The lab is closed; run its cell again."]
     for each in (first, view, parted, single):
         each.close()
 
@@ -205,7 +205,7 @@ def test_the_buttons_go_on_in_a_new_lab_after_a_simulation_was_closed():
     said = []
     view.tell = said.append
     buttons["run 1 s"].click()
-    assert said[-1] == "The lab was closed. This is a new one with the same past, view.lab."
+    assert said[-1] == "The lab was closed. This is a new one with the same past."
     assert view.panel.complaint == ("", "")
     assert lab.closed
     assert view.lab.now == pytest.approx(lab.now + 1, abs=0.1)
@@ -216,7 +216,7 @@ def test_the_buttons_go_on_in_a_new_lab_after_a_simulation_was_closed():
     view.close()  # as another run of its cell does
     assert new.closed
     buttons["run 1 s"].click()
-    assert "the lab is closed; run its cell again" in view.panel.complaint[1]
+    assert "The lab is closed; run its cell again" in view.panel.complaint[1]
 
 
 def buttons_of(widget):

@@ -93,7 +93,7 @@ def test_a_page_kills_the_master_and_has_the_whole_run():
         view.lab.close()
         page.press("kill -9")
         assert page.complaint["label"] == "kill -9"
-        assert "the lab is closed" in page.complaint["text"]
+        assert "The lab is closed" in page.complaint["text"]
         page.channel.close()
         frames = len(page.told)
         view.tell("nobody hears this")

@@ -45,7 +45,7 @@ def test_a_notebook_has_the_whole_run(shell: Any) -> None:
     assert shown[0] == LINE
     assert len(shown) == 5
     assert "5 frames" in shown[-1]
-    assert "redislab[book]" not in publisher.outputs[-1]["data"]["text/html"]
+    assert "pip install" not in publisher.outputs[-1]["data"]["text/html"]
 
 
 @pytest.mark.parametrize("package", ["anywidget", "ipywidgets"])
@@ -58,7 +58,7 @@ def test_without_widgets_the_page_says_what_to_install(
         bundle = lab.view().bundle()
     assert set(bundle) == {"text/plain", "text/html"}
     assert f"no <code>{package}</code>" in bundle["text/html"]
-    assert 'pip install "redislab[book]"' in bundle["text/html"]
+    assert "%pip install anywidget ipywidgets" in bundle["text/html"]
 
 
 def test_plain_python_prints_what_it_is() -> None:

@@ -149,7 +149,7 @@ def test_a_reader_toggles_commits_cuts_and_heals():
         by_name["sentinel-2"].value = "A"
         assert view.watch.rounds[-1].sides["sentinel-2"] == "A"
         by_name["cut"].click()
-        assert "first answer" in status.value
+        assert "First answer" in status.value
         assert not lab.cuts
         view.receive({"type": "commit", "answers": answers("side A", "side A", "both", "side A")})
         by_name["sentinel-2"].value = "B"

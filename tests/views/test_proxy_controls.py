@@ -39,7 +39,7 @@ def test_a_fork_goes_on_from_the_sliders_time(lived):
         kill = next(event for event in lab.events if event.kind == "kill")
         view.receive({"type": "fork", "time": kill.time + 0.5})
         fork = view.lab
-        assert said == [f"Forked at {fork.now:.2f} s. What you see is view.lab; lab is as it was."]
+        assert said == [f"Forked at {fork.now:.2f} s. The controls now act on the fork."]
         assert fork is not lab
         assert fork.now == pytest.approx(kill.time + 0.5, abs=0.01)
         until = view.recording.events[-1].time

@@ -110,7 +110,7 @@ def test_the_buttons_are_those_of_a_lab_and_one_for_a_client():
         lab.close()
         for button in ("kill -9", "run 1 s", "play time", "start a client"):
             buttons[button].click()
-            said = f"<b>{button}</b>: RuntimeError: the lab is closed; run its cell again"
+            said = f"<b>{button}</b>: The lab is closed; run its cell again"
             assert said in rows[-1].value
         assert view.recording.frames[-1].state == state
 
@@ -242,12 +242,12 @@ def test_a_shard_can_be_added_and_removed_by_buttons():
         assert "redis-3" not in buttons["node"].options
         view.receive({"type": "pick", "target": "proxy-1"})
         buttons["remove this shard"].click()
-        assert "no shard &#x27;proxy-1&#x27; to remove" in rows[-1].value
+        assert "proxy-1 is not a shard" in rows[-1].value
         # What was said stays while time runs.
         buttons["play time"].click()
         for turn in range(1, 3):
             view.receive({"type": "step", "turn": turn})
-        assert "to remove" in rows[-1].value
+        assert "proxy-1 is not a shard" in rows[-1].value
         # A cell can do it as well.
         lab.add_shard()
         view.refresh()

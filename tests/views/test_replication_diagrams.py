@@ -189,7 +189,7 @@ def test_the_meter_keeps_its_runs_and_says_what_is_expected():
         assert note.value == ""
         lab.kill(lab.master)
         button.click()
-        assert "LookupError" in note.value
+        assert "No master is running" in note.value
     assert run.expected == pytest.approx(0.632, abs=0.001)
     assert [one.lag for one in meter.runs] == [0.0, 0.2, 0.05]
     last = meter.recording.frames[-1].state

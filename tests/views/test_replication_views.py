@@ -108,7 +108,7 @@ def test_the_buttons_do_what_they_say_and_tell_what_goes_wrong():
         buttons["kill -9"].click()
         assert status.value == ""
         buttons["write 1,000 keys"].click()
-        assert "LookupError" in status.value
+        assert "No master is running" in status.value
 
 
 def snapshot(offset, *, first, length, size, at, lag=0, cuts=()):

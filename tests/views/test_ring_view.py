@@ -144,7 +144,7 @@ def test_the_buttons_do_what_they_say_and_tell_what_went_wrong():
     assert last(view)["looked"]["key"] == "user:7"
     widgets["node"].value = "B"
     widgets["add"].click()
-    assert "is there already" in rows[-1].value
+    assert "There is already a node" in rows[-1].value
     view.set_points(7)
     assert widgets["points"].value == 7
 

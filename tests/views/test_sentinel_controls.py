@@ -9,6 +9,7 @@ import pytest
 
 from redislab import ReplicationLab, SentinelLab
 from redislab.labs.scenarios.scenario import Scenario
+from redislab.views.errors import UNEXPECTED
 from redislab.views.static import page_html
 from redislab.views.timed import SPEEDS, TICK_SECONDS
 from tests.servers import WORLDS
@@ -103,7 +104,7 @@ def test_time_runs_step_by_step_while_somebody_looks(make):
         view.play()
 
 
-def test_a_step_that_fails_stops_time_and_says_why():
+def test_a_step_that_fails_stops_time_and_says_why(caplog):
     with SentinelLab(**QUICK) as lab:
         view = lab.view()
         _, status = controls(view)
@@ -111,7 +112,8 @@ def test_a_step_that_fails_stops_time_and_says_why():
         view.pass_time = lambda _seconds: lab.kill("redis-9")
         ask(view)
         assert view.greeting()["turn"] is None
-        assert "no node &#x27;redis-9&#x27;" in status.value
+        assert UNEXPECTED in status.value
+        assert "no node 'redis-9'" in caplog.text
         assert 'role="alert"' in status.value
 
 
@@ -124,7 +126,7 @@ def test_a_fork_goes_on_from_the_sliders_time(lived):
         kill = next(event for event in lab.events if event.kind == "kill")
         view.receive({"type": "fork", "time": kill.time + 0.5})
         fork = view.lab
-        assert said == [f"Forked at {fork.now:.2f} s. What you see is view.lab; lab is as it was."]
+        assert said == [f"Forked at {fork.now:.2f} s. The controls now act on the fork."]
         assert fork is not lab
         assert fork.now == pytest.approx(kill.time + 0.5, abs=0.01)
         until = view.recording.events[-1].time
@@ -231,7 +233,7 @@ def test_where_time_goes_by_itself_it_has_no_controls(world):
         view.receive({"type": "fork", "time": 1.0})
         view.receive({"type": "load", "text": '{"version": 1}'})
         words = (
-            ("Forked at", "Imported") if world == "sim" else ("Fork from here: a run in the",) * 2
+            ("Forked at", "Imported") if world == "sim" else ("Fork from here: A run in real",) * 2
         )
         assert said[0].startswith(words[0])
         assert words[1].replace("Fork from here", "Import scenario") in said[1]

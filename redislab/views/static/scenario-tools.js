@@ -87,7 +87,7 @@ export default function create({ html }) {
         update() { bar.hidden = !meta().scenario; },
         receive(message) {
           if (message.type === "tell") say(message.text);
-          if (message.type === "scenario") wanted?.(message);
+          if (message.type === "scenario" && message.scenario) wanted?.(message);
         },
       };
     },

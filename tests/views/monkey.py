@@ -1,0 +1,305 @@
+"""A reader who uses a view at random, and notices exceptions, Python wording and a stuck clock.
+
+It talks to the view through a `Channel`, as a page does. `test_random_controls.py` runs a few seeds
+on every kind of view. To run more, or the recordings of a built website:
+
+    python -m tests.views.monkey --seeds 1..200 [--only Cluster] [--site _build/html]
+"""
+
+import argparse
+import json
+import logging
+import re
+import sys
+import traceback
+from contextlib import ExitStack
+from functools import partial
+from pathlib import Path
+from random import Random
+
+from redislab.views import labview
+from redislab.views.alive import take_over
+from redislab.views.channel import Channel
+from redislab.views.errors import UNEXPECTED, describe
+from redislab.views.partition import CHOICES, QUESTIONS
+from redislab.views.recording import Recording
+from redislab.views.scenarios import ScenarioView
+from redislab.views.timed import PLAY, TICK_SECONDS
+from tests.views.specimens import SPECIMENS
+
+CLASS_NAME = re.compile(r"\b[A-Z]\w*(Error|Exception)\b")
+PYTHON = re.compile(
+    CLASS_NAME.pattern
+    + r"|Traceback|\b(lab|view|watch|self)\.\w|\w\(\)|\w=['\"\w]|\b(None|True|False|NoneType)\b"
+    + r"|<\w[\w.]* |__\w+__|Errno|\bb'|`"
+)
+"""Exception names, attribute access, calls, keyword arguments, constants and representations."""
+
+TEXTS = ["", " ", "A", " B ", "x" * 300, "a:b c", "é日本🙂", "{}", "<b>", "'", "\0", "\ud83d", "-1"]
+NUMBERS = [0, 1, 2, 5, 16, -3, 1.5, 1e9, 1e300, None]  # JSON turns a NaN into null
+COMMANDS = [
+    *("SET a 1", "GET a", "LPUSH a x", "nonsense", 'GET "a', "HELLO 3", "QUIT", "SHUTDOWN NOSAVE"),
+    *("MULTI", "SUBSCRIBE c", "MONITOR", "BLPOP q 0", "CLIENT REPLY OFF", "RESET", "SYNC", "INFO"),
+    *("CONFIG SET requirepass x", "CLIENT PAUSE 9000", "CLIENT KILL SKIPME no", *TEXTS),
+]
+ODD_JSON = [None, True, -1, 0, 2.5, 60, "", "nobody", "client", [], [1], {}, {"x": 1}]
+SPEED_MAX = 10  # faster steps run the same code, and only take longer
+
+
+class Monkey(logging.Handler):
+    """Sends random commands to a view, and raises AssertionError at the first problem."""
+
+    def __init__(self, view, seed):
+        super().__init__(logging.ERROR)
+        self.view, self.random = view, Random(seed)
+        self.sent, self.said, self.logged = [], [], []
+        self.turn = self.exported = None
+        self.channel = Channel(view, self.hear)
+        self.hear(self.channel.opening())
+        self.send(type="hello")
+
+    def emit(self, record):
+        self.logged.append(self.format(record))
+
+    def hear(self, message):
+        json.dumps(message, allow_nan=False)  # or the page could not parse it
+        if message["type"] == "clock":
+            self.turn = message["turn"]
+        elif message["type"] == "scenario":
+            self.exported = message.get("scenario")
+        elif message["type"] in {"tell", "complaint"} and message["text"]:
+            self.said.append(message["text"])
+
+    def send(self, **command):
+        """Send a command, check the answers, and return them."""
+        self.sent.append(command)
+        before = len(self.said)
+        logging.getLogger().addHandler(self)
+        try:
+            self.channel.take(command)
+        except Exception as error:  # the page's worker does the same
+            self.said.append(describe(error))
+            self.check(command["type"] == "set", f"raised {error!r}")
+        finally:
+            logging.getLogger().removeHandler(self)
+        answers = self.said[before:]
+        self.check(not self.logged, "\n".join(self.logged))
+        for text in answers:
+            self.check(
+                UNEXPECTED not in text and not PYTHON.search(text), f"the reader saw: {text}"
+            )
+        return answers
+
+    def check(self, holds, problem):
+        assert holds, f"{problem}\nafter {[f'{[*each.values()]}'[:60] for each in self.sent[-12:]]}"
+
+    # -- moves -----------------------------------------------------------------------------------
+
+    def play(self, count):
+        """Make so many moves, then check the clock and the recording."""
+        controls = [each for row in self.view.panel.rows for each in row if each.kind != "progress"]
+        moves = [partial(self.use, each) for each in controls]
+        moves += {
+            "choosing": [self.set_needs],
+            "partition": [self.answer] * 3,
+            "predict": [self.guess],
+            "wire": [self.type_command],
+        }.get(self.view.recording.kind, [])
+        if self.hosts():
+            moves += [self.pick] * 3
+        if PLAY in self.view.panel:
+            moves += [self.check_clock] * 3
+        if isinstance(self.view, ScenarioView):
+            moves += [self.fork, self.import_scenario]
+        for _ in range(count if moves else 0):
+            self.random.choice(moves)()
+        self.finish()
+
+    def press_on_every_node(self, label):
+        """Kill everything, for example; time must pass after each node."""
+        for node in self.view.panel["node"].values:
+            self.send(type="set", control="node", value=node)
+            self.press(label)
+            self.check_clock()
+
+    def press_every_button(self):
+        for row in self.view.panel.rows:
+            for control in row:
+                if control.kind == "button":
+                    self.press(control.name)
+        self.finish()
+
+    def finish(self):
+        self.check_clock()
+        recording = self.view.recording
+        meta = {name: each for name, each in recording.meta.items() if name in {"writes", "errors"}}
+        drawn = CLASS_NAME.search(json.dumps(meta))
+        self.check(not drawn, f"the drawing shows {drawn}")
+        assert self.view.html
+
+    def use(self, control):
+        if control.kind == "button":
+            self.press(control.name)
+            return
+        odd = {"text": TEXTS, "number": NUMBERS, "check": [True, False]}.get(control.kind)
+        values = odd or [*control.values, "one that was offered a moment ago"]
+        if control.name == "speed":
+            values = [each for each in control.values if each <= SPEED_MAX]
+        self.send(type="set", control=control.name, value=self.random.choice(values))
+
+    def press(self, label):
+        asked = re.fullmatch(r"run (\d+) s", label)
+        before, runs = self.now, self.can_run
+        self.send(type="press", control=label)
+        if asked and runs:
+            self.check(self.now >= before + int(asked[1]) - 1e-6, f"{label} left the clock behind")
+
+    def hosts(self):
+        """Return the names that a click on the drawing can send."""
+        fields = [self.view.panel[name] for name in ("node", "server") if name in self.view.panel]
+        if self.view.recording.kind == "failover":
+            return [*self.view.watch.lab.nodes]
+        return [name for field in fields for name in field.values]
+
+    def pick(self):
+        a, b = (self.random.choice([*self.hosts(), "client"]) for _ in range(2))
+        self.send(type="pick", target=self.random.choice([a, a, f"{a} - {b}"]))
+
+    def answer(self):
+        self.send(type="commit", answers={key: self.random.choice(CHOICES) for key in QUESTIONS})
+
+    def guess(self):
+        guesses = [*self.view.question.choices, *TEXTS, "3", "1e999"]
+        self.send(type="commit", guess=self.random.choice(guesses))
+
+    def type_command(self):
+        self.send(type="command", command=self.random.choice(COMMANDS))
+
+    def set_needs(self):
+        needs = {
+            need["name"]: self.random.choice(
+                [need["from"], need["to"], 0 if need.get("zero") else need["is"]]
+            )
+            for need in self.view.recording.meta["rules"]["needs"]
+        }
+        self.send(type="needs", needs=needs)
+
+    def fork(self):
+        frames = self.view.recording.frames
+        first, last = frames[0].time, frames[-1].time
+        moment = self.random.choice([first, last, self.random.uniform(first, last)])
+        answers = self.send(type="fork", time=moment)
+        if self.view.in_cells_only:
+            self.check(answers[-1].startswith("Forked at"), f"no fork: {answers}")
+
+    def import_scenario(self):
+        """Import the run so far, which must work, or a damaged copy of it."""
+        self.send(type="scenario")
+        if self.exported and self.random.random() < 0.25:
+            answers = self.send(type="load", text=self.exported)
+            if self.view.in_cells_only:
+                self.check(answers[-1].startswith("Imported"), f"no import: {answers}")
+        else:
+            self.check(self.send(type="load", text=self.damaged(self.exported)), "no answer")
+
+    def damaged(self, text):
+        if not text or self.random.random() < 0.3:
+            return self.random.choice([*TEXTS, "[]", '{"version": 9}', (text or "")[:50]])
+        scenario = json.loads(text)
+        parts = [scenario, scenario["setup"], *scenario["actions"][-4:]]
+        part = self.random.choice([each for each in parts if each])
+        part[self.random.choice(list(part))] = self.random.choice(ODD_JSON)
+        return json.dumps(scenario)
+
+    # -- the clock -------------------------------------------------------------------------------
+
+    @property
+    def now(self):
+        return getattr(self.view.watch.lab if hasattr(self.view, "watch") else self.view, "now", 0)
+
+    @property
+    def can_run(self):
+        """A closed lab may refuse to run, unless its view goes on in a fork."""
+        closed = hasattr(self.view, "watch") and self.view.watch.lab.closed
+        return not closed or (isinstance(self.view, ScenarioView) and self.view.in_cells_only)
+
+    def check_clock(self):
+        """Play four steps. Each must ask for the next one, and the clock must follow."""
+        if PLAY not in self.view.panel or not self.can_run:
+            return
+        if self.turn is not None:
+            self.send(type="step", turn=self.turn)  # which pauses time if the lab was closed
+        if self.turn is None:
+            self.press(PLAY)
+        before = self.now
+        for _ in range(4):
+            turn = self.turn
+            self.send(type="step", turn=turn)
+            self.check(self.turn not in {None, turn}, f"time stopped: {self.said[-1:]}")
+        due = 4 * TICK_SECONDS * self.view.panel["speed"].value
+        self.check(self.now > before, "the clock is stuck")
+        self.check(self.now - before < due + 1, f"the clock jumped by {self.now - before} s")
+
+
+def exercise(make, seed, moves):
+    """Make a view and use it at random; then close its lab, as a lesson does, and go on."""
+    with ExitStack() as labs:
+        view = make(labs.enter_context, seed)
+        try:
+            monkey = Monkey(view, seed)
+            monkey.play(moves)
+            labs.close()
+            monkey.play(moves // 5)
+        finally:
+            view.close()
+    return monkey
+
+
+def recordings_in(site):
+    """Yield the name and recording of everything on a built website that can be taken over."""
+    pattern = re.compile(r"<script type=.application/json.>(.*?)</script>", re.DOTALL)
+    for page in sorted([*site.glob("notebooks/*/*.html"), *site.glob("book/*.html")]):
+        for number, text in enumerate(pattern.findall(page.read_text(encoding="utf-8"))):
+            if '"scenario":"' in text:
+                yield f"{page.stem}#{number}", Recording.from_json(text)
+
+
+def taken_over(recording, keep, seed):
+    """Take a recording over: at its end for seed 1, at its start for 2, else in between."""
+    times = [frame.time for frame in recording.frames]
+    view = take_over(recording, {1: times[-1], 2: times[0]}.get(seed, Random(seed).choice(times)))
+    if hasattr(view, "watch"):
+        keep(view.watch.lab)
+    return view
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__)
+    parser.add_argument("--seeds", default="1..20")
+    parser.add_argument("--moves", type=int, default=40)
+    parser.add_argument("--only", default="", help="a regular expression for the views' names")
+    parser.add_argument("--site", type=Path)
+    options = parser.parse_args()
+    sys.stdout.reconfigure(errors="backslashreplace")
+    first, last = map(int, options.seeds.split(".."))
+    labview.TICK_WORK_SECONDS = float("inf")
+    makers = {kind.__name__: make for kind, make in SPECIMENS.items()}
+    if options.site:
+        makers = {name: partial(taken_over, each) for name, each in recordings_in(options.site)}
+    runs = failures = commands = 0
+    for seed in range(first, last + 1):
+        for name in filter(re.compile(options.only).search, makers):
+            runs += 1
+            try:
+                commands += len(exercise(makers[name], seed, options.moves).sent)
+            except Exception as error:
+                failures += 1
+                print(f"=== {name}, seed {seed}: {error}", flush=True)  # noqa: T201
+                if not isinstance(error, AssertionError):
+                    traceback.print_exc()
+        print(f"seed {seed}: {runs} runs, {commands} commands, {failures} failed", flush=True)  # noqa: T201
+    return failures > 0
+
+
+if __name__ == "__main__":
+    sys.exit(main())

@@ -1,0 +1,111 @@
+"""One small instance of every kind of view, for tests that go through all of them.
+
+Each maker takes `keep`, which registers a lab to be closed later and returns it, and a seed.
+"""
+
+from itertools import count
+
+from redislab import ClusterLab, ReplicationLab, RingLab, SentinelLab, SingleLab, StackLab, attach
+from redislab.attached import views as attached
+from redislab.labs.plug import modes
+from redislab.sheets.drill import Drill
+from redislab.views.benchmark import BenchmarkDashboard
+from redislab.views.byhand import HandView, HandWatch
+from redislab.views.choosing import ChoosingView
+from redislab.views.cluster import ClusterView
+from redislab.views.durability import DurabilityView
+from redislab.views.failover import FailoverView
+from redislab.views.gossip import GossipView
+from redislab.views.messages import SpaceTimeView, spacetime
+from redislab.views.partition import PartitionView
+from redislab.views.predictions import Prediction, predict
+from redislab.views.proxy import ProxyView
+from redislab.views.replication import BacklogView, TopologyView
+from redislab.views.ring import RingView
+from redislab.views.sentinel import SentinelView
+from redislab.views.server import ServerView
+from redislab.views.stack import StackView
+from redislab.views.staleness import StaleReadMeter
+from redislab.views.states import StatesView, handshake
+from redislab.views.wire import WireView
+
+QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
+
+
+def replication(kind, keep, seed):
+    config = [{}, {"repl-backlog-size": "16kb"}, {"min-replicas-to-write": 1}][seed % 3]
+    view = kind.of(keep(ReplicationLab(seed=seed, replicas=1 + seed % 2, config=config)))
+    view.panel["writes"].offer([1000, 0, 10_000])  # higher rates only take longer
+    view.panel["writes"].value = 1000
+    return view
+
+
+def failover(keep, seed):
+    lab = keep(SentinelLab(seed=seed, **QUICK))
+    lab.writer(rate=5)
+    return FailoverView.of(lab)
+
+
+def by_hand(kind, keep, seed):
+    lab = keep(ReplicationLab(seed=seed, config={"appendonly": "yes"}))
+    return kind(HandWatch(lab, rate=5, boot_seconds=2), clock=count(0, 0.5).__next__)
+
+
+def messages(keep, seed):
+    lab = keep(SingleLab(seed=seed))
+    lab.client().ping()
+    return spacetime(lab)
+
+
+def attached_to(keep, lab, node):
+    """Attach to servers that this test has started on the loopback interface."""
+    keep(lab)
+    handle = node(lab)
+    return keep(attach(f"redis://{handle.host}:{handle.port}", drills=True))
+
+
+def attached_replicas(keep, picture):
+    lab = ReplicationLab("live", replicas=1)
+    return attached_to(keep, lab, lambda own: own.master).view(picture)
+
+
+SPECIMENS = {
+    ServerView: lambda keep, seed: keep(SingleLab(seed=seed)).view(),
+    WireView: lambda keep, seed: WireView(keep(SingleLab(seed=seed))),
+    BenchmarkDashboard: lambda keep, seed: BenchmarkDashboard.of(
+        keep(SingleLab(seed=seed)), seconds=0.002
+    ),
+    TopologyView: lambda keep, seed: replication(TopologyView, keep, seed),
+    BacklogView: lambda keep, seed: replication(BacklogView, keep, seed),
+    StaleReadMeter: lambda keep, seed: StaleReadMeter(
+        keep(ReplicationLab(seed=seed, replicas=1)), seconds=0.2
+    ),
+    HandView: lambda keep, seed: by_hand(HandView, keep, seed),
+    Drill: lambda keep, seed: by_hand(Drill, keep, seed + 1000),
+    SentinelView: lambda keep, seed: keep(SentinelLab(seed=seed, **QUICK)).view(),
+    FailoverView: failover,
+    PartitionView: lambda keep, seed: PartitionView(keep(SentinelLab(seed=seed, **QUICK))),
+    ClusterView: lambda keep, seed: keep(ClusterLab(seed=seed, replicas=seed % 2)).view(),
+    ProxyView: lambda keep, seed: keep(RingLab(seed=seed, shards=2)).view(),
+    StackView: lambda keep, seed: keep(StackLab(seed=seed, shards=1, **QUICK)).view(),
+    RingView: lambda _, seed: RingView("ABC"[: 1 + seed % 3], sample=100),
+    GossipView: lambda _, seed: GossipView(4, 1.0, seed=seed),
+    ChoosingView: lambda *_: ChoosingView(),
+    Prediction: lambda _, seed: predict("How many?", ("few", "many") if seed % 2 else ()),
+    DurabilityView: lambda *_: DurabilityView(modes()[0], "kill -9", 0.1),
+    SpaceTimeView: messages,
+    StatesView: lambda *_: handshake(),
+    attached.AttachedServerView: lambda keep, _: attached_to(
+        keep, SingleLab("live"), lambda own: own.node
+    ).view(),
+    attached.AttachedTopologyView: lambda keep, _: attached_replicas(keep, "topology"),
+    attached.AttachedBacklogView: lambda keep, _: attached_replicas(keep, "backlog"),
+    attached.AttachedSentinelView: lambda keep, _: attached_to(
+        keep,
+        SentinelLab(world="live", replicas=1, sentinels=1, quorum=1),
+        lambda own: own.sentinels[0],
+    ).view(),
+    attached.AttachedClusterView: lambda keep, _: attached_to(
+        keep, ClusterLab(world="live", replicas=0), lambda own: own.find()
+    ).view(),
+}

@@ -1,0 +1,93 @@
+"""Every kind of view survives its own controls: no exception, Python wording or stuck clock."""
+
+import pkgutil
+from contextlib import ExitStack
+from importlib import import_module
+
+import pytest
+
+import redislab
+from redislab import ReplicationLab, SingleLab
+from redislab.attached.views import _Calm
+from redislab.views import labview
+from redislab.views.display import View
+from redislab.views.labview import LabView
+from redislab.views.replication import _ReplicationView
+from redislab.views.scenarios import ScenarioView
+from redislab.views.timed import TimedView
+from redislab.views.writers import WriterView
+from tests.views.monkey import Monkey, exercise
+from tests.views.specimens import SPECIMENS
+
+BASE_CLASSES = {TimedView, LabView, ScenarioView, WriterView, _ReplicationView, _Calm}
+"""Views that exist only through their subclasses."""
+
+WITH_NODE_BUTTONS = [
+    kind for kind in SPECIMENS if issubclass(kind, ScenarioView) and not issubclass(kind, _Calm)
+]
+MOVES = 40
+
+
+@pytest.fixture(autouse=True)
+def whole_steps(monkeypatch):
+    """A busy machine must not cut steps short, or a seed would not repeat its run."""
+    monkeypatch.setattr(labview, "TICK_WORK_SECONDS", float("inf"))
+
+
+def descendants(kind):
+    return {each for child in kind.__subclasses__() for each in (child, *descendants(child))}
+
+
+def name_of(kind):
+    return kind.__name__
+
+
+def test_every_kind_of_view_has_a_specimen():
+    for module in pkgutil.walk_packages(redislab.__path__, "redislab."):
+        if not module.name.endswith("__main__"):
+            import_module(module.name)
+    kinds = {each for each in descendants(View) if each.__module__.startswith("redislab.")}
+    assert kinds - BASE_CLASSES == set(SPECIMENS)
+
+
+@pytest.mark.parametrize("kind", SPECIMENS, ids=name_of)
+def test_random_controls(kind):
+    in_real_time = kind.__module__ == _Calm.__module__
+    for seed in (1,) if in_real_time else (1, 2):
+        assert type(exercise(SPECIMENS[kind], seed, MOVES).view) is kind
+
+
+@pytest.mark.parametrize("button", ["kill -9", "pause"])
+@pytest.mark.parametrize("kind", WITH_NODE_BUTTONS, ids=name_of)
+def test_time_passes_with_every_node_down(kind, button):
+    with ExitStack() as labs:
+        monkey = Monkey(SPECIMENS[kind](labs.enter_context, 2), seed=2)
+        if "start a client" in monkey.view.panel:
+            monkey.press("start a client")
+        monkey.press_on_every_node(button)
+        lab = monkey.view.lab
+        assert "running" not in {lab.place.state(name) for name in lab.nodes}
+        monkey.press_every_button()
+
+
+def test_writes_wait_for_a_killed_master_while_time_passes():
+    with ReplicationLab(replicas=1) as lab:
+        monkey = Monkey(lab.view(), seed=0)
+        monkey.press("kill -9")
+        monkey.check_clock()
+        assert monkey.view.panel.complaint == (
+            "writes",
+            "No master is running, so writes fail. Restart or resume the master.",
+        )
+        monkey.press("restart")
+        monkey.check_clock()
+        assert monkey.view.panel.complaint == ("", "")
+        assert lab.client().dbsize() > 0
+
+
+def test_a_bug_behind_a_button_is_detected(monkeypatch):
+    with SingleLab() as lab:
+        monkey = Monkey(lab.view(), seed=0)
+        monkeypatch.setattr(lab, "heal", lambda: {}["oops"])
+        with pytest.raises(AssertionError, match="KeyError: 'oops'"):
+            monkey.press("heal")
