@@ -76,15 +76,16 @@ export function takeOver({ element, recording, time, commands, small, say }) {
     const { kind, meta: { scenario } } = recording;
     ask({ do: "open", view, kind, scenario, time, recording: JSON.stringify(recording) }, (message) => {
       if (message.type === "failed") {
-        if (!living) fail(new Error(message.text));
+        if (!living) fail(new Error(clause(message.text)));
         else if (message.view) living.fail(message.text);
         else { // Python itself has ended, and the lab with it
           living.end();
-          say(`The lab has ended: ${message.text}. The recording stays.`);
+          say(`The lab has ended: ${clause(message.text)}. The recording stays.`);
         }
       } else if (message.message.type === "open") {
         live(element, view, message.message).then((made) => {
           living = made;
+          say("The lab runs in your browser."); // seen again after "Back to the recording"
           for (const command of commands) made.send(command);
           settle(resolve)();
         }, fail);
@@ -93,7 +94,23 @@ export function takeOver({ element, recording, time, commands, small, say }) {
   });
 }
 
+// A sentence without its period, to go inside another one.
+const clause = (text) => text.replace(/\.$/, "");
+
 // ---- a lab in the place of its recording -----------------------------------------------------
+
+/**
+ * Note where an element is in the window, before another one replaces it. The browser's own scroll anchoring
+ * loses its anchor in such a swap. It does work if the reader has scrolled elsewhere, so then this does nothing.
+ *
+ * @param {Element} element
+ * @returns {(replacement: Element) => void} scrolls so that the replacement begins where the element did
+ */
+function notePlace(element) {
+  const { top, bottom } = element.getBoundingClientRect();
+  if (bottom <= 0 || top >= innerHeight) return () => {};
+  return (replacement) => scrollBy({ top: replacement.getBoundingClientRect().top - top, behavior: "instant" });
+}
 
 const make = (tag, properties = {}, ...children) => {
   const made = Object.assign(document.createElement(tag), properties);
@@ -103,15 +120,21 @@ const make = (tag, properties = {}, ...children) => {
 
 // Draws the view that Python knows by this name, in place of an element; what it is told goes to `hear`.
 async function live(element, view, { recording, controls }, { focus = true } = {}) {
-  const tell = (command) => ask({ do: "tell", view, message: command });
+  let running = true;
+  const tell = (command) => {
+    if (!running) return;
+    if (command.type !== "step") panel.fail("");
+    ask({ do: "tell", view, message: command });
+  };
   const { default: widget } = await import(new URL("../_static/redislab/redislab-view.js", base).href);
   const drawing = make("div");
   const panel = panelOf(controls, tell);
-  const note = make("p", { className: "lab-alive-note", role: "status" });
   const back = make("button", { type: "button", textContent: "Back to the recording" });
-  const box = make("div", { className: "lab-living" }, panel.element, drawing, make("div", { className: "lab-alive" }, back, note));
+  // The controls come below the drawing, so that the drawing stays where the recording's was.
+  const box = make("div", { className: "lab-living" }, drawing, panel.element, make("div", { className: "lab-alive" }, back));
   const listeners = new Set();
   const seen = gate(drawing, tell);
+  const keepPlace = focus ? notePlace(element) : null;
   element.after(box);
   // What anywidget hands to a widget's module, as far as ours uses it.
   const stop = await widget.render({
@@ -124,14 +147,17 @@ async function live(element, view, { recording, controls }, { focus = true } = {
     },
   });
   element.hidden = true;
+  keepPlace?.(box);
   if (focus) panel.element.querySelector("button, select, input")?.focus({ preventScroll: true });
   function end() {
     views.delete(view);
-    if (worker) ask({ do: "close", view });
+    if (worker && running) ask({ do: "close", view });
     stop();
     seen.stop();
+    const keepPlaceOfLab = notePlace(box);
     box.remove();
     element.hidden = false;
+    if (focus) keepPlaceOfLab(element);
     element.querySelector(".lab-alive button")?.focus({ preventScroll: true });
   }
   back.addEventListener("click", end);
@@ -142,7 +168,13 @@ async function live(element, view, { recording, controls }, { focus = true } = {
       if (message.type === "control" || message.type === "complaint") panel.change(message);
       else for (const heard of listeners) heard(message);
     },
-    fail: (text) => { note.textContent = `That went wrong: ${text}`; },
+    fail: panel.fail,
+    // Python has ended, and a new one would not know this view.
+    disable() {
+      running = false;
+      for (const control of panel.element.querySelectorAll("button, select, input")) control.disabled = true;
+      panel.fail("This lab has stopped. Run its cell again to restart it.");
+    },
   };
 }
 
@@ -175,7 +207,13 @@ function panelOf({ rows, complaint }, tell) {
   const made = new Map();
   const said = make("p", { className: "lab-complaint" });
   said.setAttribute("role", "alert");
-  const complain = ({ label, text }) => { said.textContent = text ? `${label}: ${text}` : ""; };
+  // The view's own complaint, and in front of it a request that the view could not take.
+  const texts = { complaint: "", failure: "" };
+  const show = (changed) => {
+    const { failure, complaint: text } = Object.assign(texts, changed);
+    if (said.textContent !== (failure || text)) said.textContent = failure || text;
+  };
+  const complain = ({ label, text }) => show({ complaint: text ? `${label}: ${text}` : "" });
   const element = make("div", { className: "lab-controls" }, ...rows.map((row) => make(
     "div", { className: "lab-row" }, ...row.map((about) => {
       const control = KINDS[about.kind](about, tell);
@@ -188,6 +226,7 @@ function panelOf({ rows, complaint }, tell) {
   complain(complaint);
   return {
     element,
+    fail: (text) => show({ failure: text }),
     change(message) {
       if (message.type === "complaint") complain(message);
       else made.get(message.control)?.change(message);
@@ -304,6 +343,8 @@ export async function show(element, view, opening) {
   let living = null;
   views.set(view, (news) => {
     if (news.type === "view") living?.hear(news.message);
+    else if (news.type === "failed" && news.view) living?.fail(news.text);
+    else if (news.type === "failed") living?.disable();
   });
   living = await live(element, view, opening, { focus: false });
   return living.end;

@@ -13,6 +13,7 @@ from tests.patience import PATIENCE
 pytestmark = [pytest.mark.site, pytest.mark.browser, pytest.mark.xdist_group("site")]
 
 FIRST, LESSON = "book/welcome.html", "notebooks/03-sentinel/automatic-failover.html"
+REPLICAS = "notebooks/02-replication/read-write-split.html"
 START_SECONDS = 60
 ENTER = "\ue007"
 
@@ -78,6 +79,50 @@ def test_a_reader_takes_a_run_over_in_its_middle_and_does_otherwise(reader, labs
     assert master_in(reader.run(BOXES, ".lab-living")) == "redis-1" != master_in(last)
     assert reader.complaints() == []
 
+
+@pytest.mark.parametrize("size", [LAPTOP, PHONE], ids=["laptop", "phone"])
+def test_taking_over_and_going_back_keep_the_scroll_position(reader, labs, size):
+    reader.open(LESSON, size)
+    reader.wait("return document.querySelector('.lab-alive button')")
+    button = reader.run("return document.querySelector('.lab-alive button')")
+    reader.run("arguments[0].scrollIntoView({block: 'end', behavior: 'instant'})", button)
+    before = reader.run(PLACE, "[data-alive]")
+    button.click()
+    reader.wait("return document.querySelector('[data-alive]').hidden", START_SECONDS)
+    assert reader.run(PLACE, ".lab-living") == pytest.approx(before, abs=1)
+    controls = reader.run("return document.querySelector('.lab-controls').getBoundingClientRect()")
+    assert 0 < controls["top"] < controls["bottom"] <= size[1] + 1
+
+    back = reader.run("return document.querySelector('.lab-living > .lab-alive button')")
+    reader.run("arguments[0].scrollIntoView({block: 'center', behavior: 'instant'})", back)
+    before = reader.run(PLACE, ".lab-living")
+    back.click()
+    assert reader.run(PLACE, "[data-alive]") == pytest.approx(before, abs=1)
+    assert reader.complaints() == []
+
+
+PLACE = """
+const stage = document.querySelector(`${arguments[0]} .rl-stage`);
+const frame = () => new Promise(requestAnimationFrame);
+return frame().then(frame).then(() => [scrollY, stage.getBoundingClientRect().top]);
+"""
+"""How far the page is scrolled and where a drawing is, once the browser has laid the page out."""
+
+
+def test_time_runs_on_when_the_master_of_replicas_is_killed(reader, labs):
+    reader.open(REPLICAS)
+    take_over(reader)
+    press(reader, "kill -9")
+    press(reader, "play time")
+    reader.wait(f"return {ANSWER}.startsWith('writes: No master is running')", START_SECONDS)
+    frames = "Number(document.querySelector('.lab-living .rl-slider').max)"
+    reader.wait(f"return {frames} > {reader.run(f'return {frames}')} + 3", START_SECONDS)
+    press(reader, "kill -9")
+    reader.wait(f"return {ANSWER}.startsWith('kill -9: redis-6379 is not running')")
+    assert reader.complaints() == []
+
+
+ANSWER = "document.querySelector('.lab-complaint').textContent"
 
 SLIDE = """
 const slider = document.querySelector(`${arguments[0]} .rl-slider`);
