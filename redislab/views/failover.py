@@ -13,6 +13,7 @@ from typing import Any
 
 from redislab.labs.numbered import Write
 from redislab.labs.refusals import refusal
+from redislab.labs.scenarios.scenario import Scenario
 from redislab.labs.sentinel import SentinelLab
 from redislab.labs.writer import Writer
 from redislab.views.controls import Control
@@ -72,6 +73,13 @@ class FailoverWatch(ScenarioWatch[SentinelLab]):
         """Record a frame now."""
         with self._lock:
             self.recorder.add(Frame(self.lab.now, _state(self.lab)))
+
+    def go_to(
+        self, scenario: Scenario, until: float | None = None, seen: Recording | None = None
+    ) -> None:
+        """Bring the lab to a moment, but not to one before its client, which every frame shows."""
+        started = next((each.at for each in scenario.actions if each.do == "write"), 0.0)
+        super().go_to(scenario, None if until is None else max(until, started + 0.001), seen)
 
     def kill(self, node: str) -> None:
         """`kill -9` a node. Of all that happens, this is what the recording marks."""

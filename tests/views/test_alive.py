@@ -13,6 +13,7 @@ from redislab.views.failover import FailoverView, FailoverWatch
 from redislab.views.partition import PartitionView
 from redislab.views.recording import Recording
 from redislab.worlds.base import OBSERVER
+from tests.views.monkey import Monkey
 
 QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 
@@ -123,6 +124,15 @@ def test_a_recording_comes_alive_at_any_moment(name):
             assert shown["time"] == pytest.approx(frame.time, abs=0.01)
             assert shown["state"] == before[-1]["state"]
         taken.close()
+
+
+@pytest.mark.parametrize("name", VIEWS)
+def test_a_recording_can_be_taken_over_at_its_first_frame(name):
+    view = VIEWS[name]()
+    taken = take_over(view.recording, view.recording.frames[0].time)
+    assert type(taken) is type(view)
+    Monkey(taken, seed=0).finish()
+    taken.close()
 
 
 def plain(recording):
