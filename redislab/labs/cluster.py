@@ -355,7 +355,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             return self._world.async_client(self.find(node).name, at, **options)
         start, options = self._entrance(first), _TIMEOUTS | options
         connection = self._world.async_connections(at, options)
-        client = async_cluster_client(connection, start.host, start.port, options)
+        client = async_cluster_client(connection, start.host, start.port, options, self.seed)
         self._world.keep(client)
         return client
 

@@ -7,6 +7,8 @@ redis-py itself is changed, so other clients of the process are as they were.
 
 From redis-py 8.2 on, both clients also limit how often they refresh their slot map. They get the
 world's clock for that, because by the wall clock a simulated failover is over before one is due.
+And they pick nodes at random. They get a seeded source for that, or one seed would have many
+histories.
 """
 
 from __future__ import annotations
@@ -14,6 +16,7 @@ from __future__ import annotations
 import asyncio
 import time
 from collections.abc import Mapping
+from random import Random
 from types import FunctionType, SimpleNamespace
 from typing import Any
 
@@ -58,21 +61,26 @@ def cluster_client(
     if not issubclass(connection, SimConnection):
         return RedisCluster.from_url(url, connection_pool_class=Pool, retry=retry, **plain)
     client: Any = _simulated(connection.driver).from_url(url, connection_pool_class=Pool, **plain)
-    _pace_refreshes(client.nodes_manager, _clock(connection.driver))
+    _adapt_manager(client.nodes_manager, _clock(connection.driver), connection.driver.random)
     backoff = SeededBackoff(connection.driver.random)
     client.set_retry(retry or Retry(backoff, client.retry.get_retries()))
     return client
 
 
 def async_cluster_client(
-    connection: type[redis.asyncio.Connection], host: str, port: int, options: Mapping[str, Any]
+    connection: type[redis.asyncio.Connection],
+    host: str,
+    port: int,
+    options: Mapping[str, Any],
+    seed: int = 0,
 ) -> Any:
     """The same for asyncio, whose client has no argument for the class."""
-    client = redis.asyncio.RedisCluster(host, port, **options)
+    random = Random(f"cluster client/{seed}")
+    client = _with_modules(redis.asyncio.RedisCluster, random=random)(host, port, **options)
     client.connection_kwargs["connection_class"] = connection
     for node in client.nodes_manager.startup_nodes.values():
         node.connection_class = connection
-    _pace_refreshes(client.nodes_manager, _LOOP_CLOCK)
+    _adapt_manager(client.nodes_manager, _LOOP_CLOCK, random)
     return client
 
 
@@ -94,22 +102,23 @@ def _clock(driver: Driver) -> SimpleNamespace:
     return SimpleNamespace(**vars(time) | {"sleep": sleep, "monotonic": driver.loop.time})
 
 
-def _with_clock(base: type, clock: SimpleNamespace) -> Any:
-    """A subclass whose methods use `clock` in place of the module `time`."""
+def _with_modules(base: type, **modules: object) -> Any:
+    """A subclass whose methods use these stand-ins in place of the modules of the same names."""
     methods = {
-        name: _seeing(method, time=clock)
+        name: _seeing(method, **modules)
         for name, method in vars(base).items()
-        if isinstance(method, FunctionType) and "time" in method.__code__.co_names
+        if isinstance(method, FunctionType) and modules.keys() & method.__code__.co_names
     }
     return type(base.__name__, (base,), {"__slots__": (), **methods})
 
 
-def _pace_refreshes(manager: Any, clock: SimpleNamespace) -> None:
-    """Make a client's `NodesManager` time its refreshes by `clock`, if it limits them at all."""
-    if hasattr(manager, "_last_refresh_at"):
-        manager.__class__ = _with_clock(type(manager), clock)
-        if manager._last_refresh_at is not None:  # the blocking client has made its first one
-            manager._last_refresh_at, manager._refresh_due_at = clock.monotonic(), None
+def _adapt_manager(manager: Any, clock: SimpleNamespace, random: Random) -> None:
+    """Make a client's `NodesManager` time its refreshes by `clock` and pick nodes by `random`."""
+    for part in (manager, manager.read_load_balancer):
+        part.__class__ = _with_modules(type(part), time=clock, random=random)
+    # The blocking client has made its first refresh by the wall clock.
+    if getattr(manager, "_last_refresh_at", None) is not None:
+        manager._last_refresh_at, manager._refresh_due_at = clock.monotonic(), None
 
 
 def _simulated(driver: Driver) -> type[RedisCluster]:
@@ -120,11 +129,11 @@ def _simulated(driver: Driver) -> type[RedisCluster]:
         """It sends by itself what has failed in a batch."""
 
         __init__ = _seeing(
-            ClusterPipeline.__init__, PipelineStrategy=_with_clock(PipelineStrategy, clock)
+            ClusterPipeline.__init__, PipelineStrategy=_with_modules(PipelineStrategy, time=clock)
         )
         _execute_command = _seeing(ClusterPipeline._execute_command, time=clock)
 
-    class SimCluster(_with_clock(RedisCluster, clock)):  # type: ignore[misc]
+    class SimCluster(_with_modules(RedisCluster, time=clock, random=driver.random)):  # type: ignore[misc]
         """redis-py's own code, with another clock."""
 
         pipeline = _seeing(RedisCluster.pipeline, ClusterPipeline=SimPipeline)

@@ -1,0 +1,35 @@
+"""redis-py's cluster clients choose nodes by the lab's seed, never by the module `random`."""
+
+import random
+
+from redis.cluster import LoadBalancingStrategy
+
+from redislab import ClusterLab
+
+STRATEGY = {"load_balancing_strategy": LoadBalancingStrategy.RANDOM_REPLICA}
+
+
+def test_the_blocking_client_leaves_the_global_source_alone():
+    with ClusterLab(seed=3, replicas=2) as lab:
+        before = random.getstate()
+        client = lab.client(**STRATEGY)
+        assert len({client.get_random_node().name for _ in range(20)}) > 1
+        client.nodes_manager.initialize()
+        client.get("a")
+        client.pipeline().get("a").get("b").execute()
+        client.ping(target_nodes=client.RANDOM)
+        assert random.getstate() == before
+
+
+def test_the_asyncio_client_leaves_the_global_source_alone():
+    async def use(client):
+        await client.initialize()
+        assert len({client.get_random_node().name for _ in range(20)}) > 1
+        await client.nodes_manager.initialize()
+        await client.get("a")
+        await client.ping(target_nodes=client.RANDOM)
+
+    with ClusterLab(seed=3, replicas=2) as lab:
+        before = random.getstate()
+        lab.run(use(lab.async_client(**STRATEGY)))
+        assert random.getstate() == before
