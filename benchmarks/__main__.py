@@ -13,6 +13,7 @@ from pathlib import Path
 
 from benchmarks.cluster import cluster_rows
 from benchmarks.clusterlab import clusterlab_rows
+from benchmarks.lessons import lesson_rows
 from benchmarks.page import page_rows
 from benchmarks.persistence import persistence_rows
 from benchmarks.proxy import proxy_rows
@@ -35,6 +36,7 @@ ROWS = {
     "ring": ring_rows,
     "proxy": proxy_rows,
     "page": page_rows,
+    "lessons": lesson_rows,
 }
 
 

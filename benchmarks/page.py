@@ -61,11 +61,7 @@ CLOCK = """Number(document.querySelector('.lab-living .rl-clock')
 
 def page_rows(plan: Plan) -> Iterator[Row]:
     """A start with nothing kept, one with everything, a click, the speed of time, and sizes."""
-    if not (SITE / "alive" / "alive.json").exists():
-        raise MissingError("the website is not built: make site")
-    about = json.loads((SITE / "alive" / "alive.json").read_text())
-    if not about:
-        raise MissingError("the website was built without labs: node and npm are missing")
+    about = built_labs()
     rounds = 3 if plan.quick else ROUNDS
     loop = (
         f"{ADDITIONS // MB} million additions here: {median(additions() for _ in range(5)):.2f} s"
@@ -95,6 +91,16 @@ def page_rows(plan: Plan) -> Iterator[Row]:
     yield Row("page, more for readers who start no lab", more, 30, "at most", "kB")
 
 
+def built_labs() -> Any:
+    """Return the content of alive.json. Raises MissingError if the site has no labs."""
+    if not (SITE / "alive" / "alive.json").exists():
+        raise MissingError("the website is not built: make site")
+    about = json.loads((SITE / "alive" / "alive.json").read_text())
+    if not about:
+        raise MissingError("the website was built without labs: node and npm are missing")
+    return about
+
+
 def additions() -> float:
     """Seconds for a plain loop in this Python: by it, machines can be compared."""
     began, total = time.perf_counter(), 0
@@ -105,18 +111,18 @@ def additions() -> float:
 
 def _visit() -> dict[str, float]:
     """Kill the master on the first page, come back, and let time pass in a lesson's lab."""
-    with _served() as origin, _browser() as browser:
+    with served_site() as origin, browser_session() as browser:
         browser.get(origin + FIRST)
-        _wait(browser, "return document.querySelector('.lab-alive button')")
+        wait_for(browser, "return document.querySelector('.lab-alive button')")
         found = {"first": _press(browser, ".lab-alive button", LIVE) / 1000}
         found["cpu"] = _worker_seconds(browser)
         # The service worker keeps what was loaded; it is there when all of that is.
-        _wait(browser, "return window.redislabKept")
+        wait_for(browser, "return window.redislabKept")
         browser.get(origin + FIRST)
-        _wait(browser, "return document.querySelector('.lab-alive button')")
+        wait_for(browser, "return document.querySelector('.lab-alive button')")
         found["second"] = _press(browser, ".lab-alive button", LIVE) / 1000
         browser.get(origin + LESSON)
-        _wait(browser, "return document.querySelector('.lab-alive button')")
+        wait_for(browser, "return document.querySelector('.lab-alive button')")
         browser.execute_script(FROM_THE_BEGINNING)
         _press(browser, ".lab-alive button", LIVE)
         before = browser.execute_script(f"return {CLOCK}")
@@ -128,7 +134,7 @@ def _visit() -> dict[str, float]:
 
 
 @contextmanager
-def _served() -> Iterator[str]:
+def served_site() -> Iterator[str]:
     with open_server(SITE, 0) as server:
         threading.Thread(target=server.serve_forever, daemon=True).start()
         yield address(server)
@@ -136,7 +142,7 @@ def _served() -> Iterator[str]:
 
 
 @contextmanager
-def _browser() -> Iterator[Any]:
+def browser_session() -> Iterator[Any]:
     from selenium import webdriver
     from selenium.webdriver.chrome.service import Service
 
@@ -156,7 +162,7 @@ def _browser() -> Iterator[Any]:
             browser.quit()
 
 
-def _wait(browser: Any, script: str) -> None:
+def wait_for(browser: Any, script: str) -> None:
     from selenium.webdriver.support.ui import WebDriverWait
 
     WebDriverWait(browser, WAIT_SECONDS, 0.05).until(lambda one: one.execute_script(script), script)

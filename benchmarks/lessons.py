@@ -1,0 +1,50 @@
+"""How long each lesson takes in a page, from Run on its last cell to that cell's end.
+
+That runs every cell and every solution above it. Each lesson gets a new browser profile, so the
+time includes loading and starting Python from the loopback interface. Build the site with
+`make site` first: the site of `make test` has shorter measurements.
+
+Measured with `python -m benchmarks lessons --rounds 1` on two quiet cores, in Chromium 156:
+
+FIGURES
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from pathlib import Path
+from statistics import median
+
+from benchmarks.page import PRESS, browser_session, built_labs, served_site, wait_for
+from benchmarks.rows import Plan, Row
+from benchmarks.servers import MissingError
+from book.tools.lessons import lessons
+
+SECONDS_MAX = 60
+
+MARK_LAST = """
+const last = [...document.querySelectorAll('.cell:not(.lab-answer) .lab-cell-bar')].at(-1);
+if (!last) return false;
+last.querySelector('button').id = 'last';
+last.scrollIntoView({behavior: 'instant'});
+return true;
+"""
+IS_DONE = "document.querySelector('#last').textContent === 'Run'"
+
+
+def lesson_rows(plan: Plan) -> Iterator[Row]:
+    built_labs()
+    with served_site() as origin:
+        for lesson in lessons(Path.cwd()):
+            seconds = median(_run(f"{origin}{lesson.name}.html") for _ in range(plan.rounds))
+            yield Row(f"lesson {lesson.path.stem}", seconds, SECONDS_MAX, "at most", "s")
+
+
+def _run(address: str) -> float:
+    with browser_session() as browser:
+        browser.get(address)
+        wait_for(browser, MARK_LAST)
+        milliseconds = float(browser.execute_async_script(PRESS, "#last", IS_DONE))
+        if browser.execute_script("return document.querySelector('.lab-error')"):
+            raise MissingError(f"a cell of {address} failed")
+        return milliseconds / 1000
