@@ -1,66 +1,175 @@
-// The website's service worker: it keeps the book for reading, and its labs for running, without a network.
+// environment: worker
+// The site's service worker. Online it answers with what the server has now, and stores a copy.
+// Offline it answers from two kinds of cache:
 //
-// With a network a page is as the server has it. What was loaded once is there without one, and what is named
-// by its content is never asked for again. `alive.js` registers this, and sends {keep: addresses} with
-// a port, which hears {done, total} after each of them.
-const KEPT = "redislab-book";
-const NAMED_BY_CONTENT = /\/alive\/[^/]+\.[0-9a-f]{12}\.\w+$/;
-const OF_THE_BUILD = /\/building\.\w+$/; // how far `make book` is: worth nothing later
+// - The kept book, which `_static/keep.js` downloads. It holds one whole version of the site and is
+//   never changed here, so an update cannot leave it half old and half new.
+// - The files that the reader has visited, each in the last version seen.
 
-self.addEventListener("install", () => self.skipWaiting());
-self.addEventListener("activate", (event) => event.waitUntil(self.clients.claim()));
+const worker = /** @type {ServiceWorkerGlobalScope} */ (/** @type {unknown} */ (self));
+const ROOT = worker.registration.scope;
 
-self.addEventListener("fetch", (event) => {
-  const { request } = event;
-  const ours = request.url.startsWith(self.registration.scope);
-  if (request.method !== "GET" || !ours || OF_THE_BUILD.test(new URL(request.url).pathname)) return;
-  event.respondWith(answer(request, event));
+// Caches belong to an origin, which may host several copies of the book. So names carry the root.
+const VISITED = `redislab-visited ${ROOT}`;
+const KEPT_PREFIX = `redislab-kept ${ROOT} `;
+const LEGACY = "redislab-book"; // the single cache of this worker's first version
+
+const CONTENT_HASHED = /\/alive\/[^/]+\.[0-9a-f]{12}\.\w+$/;
+const BUILD_PROGRESS = /\/building\.\w+$/; // served only while `make book` runs
+const NETWORK_TIMEOUT_MS = 5000; // a connection that hangs is as good as none
+
+/** Pages that came from the kept book. Their scripts must be of the same version. @type {Set<string>} */
+const offlineClients = new Set();
+
+worker.addEventListener("install", (event) => {
+  worker.skipWaiting();
+  event.waitUntil(store(ROOT)); // a visitor passes the front page before this worker exists
 });
 
-async function answer(request, event) {
-  const kept = await caches.open(KEPT);
-  const lasts = NAMED_BY_CONTENT.test(new URL(request.url).pathname);
-  const before = lasts ? await kept.match(request) : undefined;
-  if (before) return before;
+worker.addEventListener("activate", (event) => event.waitUntil(activate()));
+
+worker.addEventListener("fetch", (event) => {
+  const { request } = event;
+  // keep.js downloads with "no-store", and must never get a stored copy instead.
+  const bypass = request.cache === "no-store" && request.mode !== "navigate";
+  const ours = request.url.startsWith(ROOT) && !BUILD_PROGRESS.test(keyOf(request.url));
+  if (request.method === "GET" && ours && !bypass) event.respondWith(respond(event));
+});
+
+// A page sends {keep: addresses} with a port, which receives {done, total, failed} after each file.
+worker.addEventListener("message", (event) => event.waitUntil(storeAll(event.data.keep, event.ports[0])));
+
+/** @param {FetchEvent} event @returns {Promise<Response>} */
+async function respond(event) {
+  const key = keyOf(event.request.url);
+  if (CONTENT_HASHED.test(key)) return (await caches.match(key, { ignoreVary: true })) ?? fromNetwork(event);
+  const pinned = event.request.mode !== "navigate" && offlineClients.has(event.clientId);
+  const kept = pinned && (await fromKeptBook(key));
+  if (kept) return revalidated(kept);
+
+  const network = fromNetwork(event);
+  const timeout = new Promise((resolve) => { setTimeout(resolve, NETWORK_TIMEOUT_MS); });
+  /** @type {Response | undefined} */
+  const early = await Promise.race([network.catch(() => undefined), timeout]);
+  if (early && early.status < 500) return revalidated(early);
+  return revalidated((await fromCaches(event, key)) ?? (await network));
+}
+
+/** Fetch a request from the server, and store the response. @param {FetchEvent} event */
+async function fromNetwork(event) {
+  const { request } = event;
+  // Without Cache-Control, as behind nginx, the HTTP cache would guess that a file is fresh for days.
+  const response = await fetch(isVersioned(request.url) ? request : new Request(request, { cache: "no-cache" }));
+  if (response.status === 200) event.waitUntil(put(keyOf(request.url), response.clone()).catch(() => {}));
+  return response;
+}
+
+/** @param {FetchEvent} event @param {string} key @returns {Promise<Response | undefined>} */
+async function fromCaches(event, key) {
+  /** @param {string} name */
+  const find = async (name) => {
+    const kept = await fromKeptBook(name);
+    if (kept && event.request.mode === "navigate") offlineClients.add(event.resultingClientId);
+    return kept ?? caches.match(name, { cacheName: VISITED, ignoreVary: true });
+  };
+  const found = await find(key);
+  if (found || event.request.mode !== "navigate") return found;
+  // What servers do too: add a folder's slash, or, as GitHub Pages does, a page's ending.
+  if (await find(`${key}/index.html`)) return Response.redirect(`${key}/`);
+  return find(`${key}.html`);
+}
+
+/** Look a file up in the newest complete download. @param {string} key */
+async function fromKeptBook(key) {
+  const names = (await caches.keys()).filter((name) => name.startsWith(KEPT_PREFIX));
+  for (const cacheName of names.reverse()) {
+    // keep.js stores the manifest last.
+    if (await caches.match(`${ROOT}book.json`, { cacheName })) return caches.match(key, { cacheName });
+  }
+  return undefined;
+}
+
+/** Stop the browser's memory cache from reusing a response without asking this worker. @param {Response} response */
+function revalidated(response) {
+  if (response.status !== 200) return response;
+  const headers = new Headers(response.headers);
+  headers.set("Cache-Control", "no-cache");
+  return new Response(response.body, { headers });
+}
+
+/** Return the address under which a file is stored. @param {string} address */
+function keyOf(address) {
+  const { origin, pathname } = new URL(address);
+  return origin + pathname + (pathname.endsWith("/") ? "index.html" : "");
+}
+
+/** Whether an address changes with the file's content. Sphinx adds a checksum as a query. @param {string} address */
+function isVersioned(address) {
+  return CONTENT_HASHED.test(keyOf(address)) || /[?&](v|digest)=/.test(address);
+}
+
+// ---- visited files ---------------------------------------------------------------------------
+
+/** @param {string} key @param {Response} response */
+async function put(key, response) {
+  const visited = await caches.open(VISITED);
+  const labs = key === `${ROOT}alive/alive.json` ? await response.clone().text() : null;
+  await visited.put(key, response);
+  if (labs === null) return;
+  for (const { url } of await visited.keys()) {
+    const obsolete = CONTENT_HASHED.test(url) && !labs.includes(url.slice(url.lastIndexOf("/") + 1));
+    if (obsolete) await visited.delete(url);
+  }
+}
+
+/** Store a file as visited, and return whether it is available offline. @param {string} address */
+async function store(address) {
+  const key = keyOf(address);
+  const isStored = async () => Boolean(await caches.match(key, { ignoreVary: true }));
+  if (CONTENT_HASHED.test(key) && (await isStored())) return true;
   try {
-    const fresh = await fetch(request);
-    if (fresh.status === 200) event.waitUntil(put(kept, request.url, fresh.clone()));
-    return fresh;
-  } catch (failure) {
-    // An address may have a query that says which version it is: without a network any version is good.
-    const old = await kept.match(request.url, { ignoreSearch: true });
-    if (old) return old;
-    throw failure;
+    const response = await fetch(address, { cache: isVersioned(address) ? "force-cache" : "no-cache" });
+    if (response.status === 200) await put(key, response);
+  } catch {
+    // No network, or no room. An earlier copy may still be there.
+  }
+  return isStored();
+}
+
+/** @param {string[]} addresses @param {MessagePort | undefined} port */
+async function storeAll(addresses, port) {
+  let failed = 0;
+  for (const [index, address] of addresses.entries()) {
+    if (!(await store(address))) failed += 1;
+    port?.postMessage({ done: index + 1, total: addresses.length, failed });
   }
 }
 
-async function put(kept, address, response) {
-  const list = address.endsWith("/alive.json") ? await response.clone().text() : null;
-  await kept.delete(address, { ignoreSearch: true }); // an earlier version
-  await kept.put(address, response);
-  if (list === null) return;
-  // A new list of the labs' files: what it does not name is of no use any more.
-  for (const { url } of await kept.keys()) {
-    const name = url.split("/").at(-1);
-    if (NAMED_BY_CONTENT.test(new URL(url).pathname) && !list.includes(name)) await kept.delete(url);
+// ---- taking over from the first version ------------------------------------------------------
+
+async function activate() {
+  const migrated = await migrate().catch(() => false);
+  await worker.clients.claim();
+  if (!migrated) return;
+  // That version trusted the HTTP cache, so the page that has just been opened may be out of date.
+  // Awaiting the navigation would deadlock: it waits for this activation.
+  for (const client of await worker.clients.matchAll({ type: "window" })) {
+    if (client.visibilityState === "visible") client.navigate(client.url).catch(() => {});
   }
 }
 
-self.addEventListener("message", (event) => event.waitUntil(keep(event.data.keep, event.ports[0])));
-
-async function keep(addresses, port) {
-  const kept = await caches.open(KEPT);
-  let done = 0;
-  for (const address of addresses) {
-    const lasts = NAMED_BY_CONTENT.test(new URL(address).pathname);
-    try {
-      if (!lasts || !(await kept.match(address))) {
-        // What the browser has loaded just now is good enough.
-        const response = await fetch(address, { cache: lasts ? "force-cache" : "default" });
-        if (response.status === 200) await put(kept, address, response);
-      }
-    } catch { /* it stays out, and the others come */ }
-    done += 1;
-    port?.postMessage({ done, total: addresses.length });
+/** Move this site's files out of the legacy cache, and return whether there were any. */
+async function migrate() {
+  if (!(await caches.has(LEGACY))) return false;
+  const [legacy, visited] = await Promise.all([caches.open(LEGACY), caches.open(VISITED)]);
+  // Only "Keep the book" ever stored this file. An empty download makes keep.js complete the book.
+  if (await legacy.match(`${ROOT}objects.inv`)) await caches.open(`${KEPT_PREFIX}legacy`);
+  const ours = (await legacy.keys()).filter(({ url }) => url.startsWith(ROOT));
+  for (const request of ours) {
+    const response = await legacy.match(request);
+    if (response) await visited.put(keyOf(request.url), response);
+    await legacy.delete(request);
   }
+  if (!(await legacy.keys()).length) await caches.delete(LEGACY);
+  return ours.length > 0;
 }

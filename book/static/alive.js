@@ -42,56 +42,15 @@
 
   window.redislabLabs = { address: ALIVE, whatThereIs, load, onSmallLine }; // for cells.js
 
-  // ---- without a network -----------------------------------------------------------------------
-
-  const filesOfLabs = (found) => [found.page, found.worker, ...partsOf(found)].map((name) => new URL(name, ALIVE).href);
-  const loadedHere = () =>
-    performance.getEntriesByType("resource").map((one) => one.name).filter((one) => one.startsWith(ROOT.href));
-
-  // Have the service worker keep these addresses. It is there from the first time on, and keeps what is read later,
-  // too; on this machine itself, where other sites may have the same address one day, only if somebody asks.
-  async function keep(addresses, tell = () => {}) {
-    if (!navigator.serviceWorker) throw new Error("this browser keeps pages only from https addresses");
-    await navigator.serviceWorker.register(new URL("offline.js", ROOT));
-    const { active } = await navigator.serviceWorker.ready;
-    await new Promise((resolve) => {
-      const { port1, port2 } = new MessageChannel();
-      port1.onmessage = ({ data }) => {
-        tell(data);
-        if (data.done === data.total) resolve();
-      };
-      active.postMessage({ keep: addresses }, [port2]);
-    });
+  // A lab that has run once also runs offline, even if its page was loaded before the service worker existed.
+  async function storeForOffline(found) {
+    const ofLab = [found.page, found.worker, ...partsOf(found)].map((name) => new URL(name, ALIVE).href);
+    const ofPage = performance.getEntriesByType("resource")
+      .filter(({ name, responseStatus = 200 }) => name.startsWith(ROOT.href) && responseStatus < 400)
+      .map(({ name }) => name)
+      .filter((name) => !name.includes("/building.")); // served only while `make book` runs
+    window.redislabKept = await window.redislabOffline.store([...new Set([location.href, ...ofPage, ...ofLab])]);
   }
-
-  // Where a page has an element for it: a button that keeps the whole book.
-  async function offerBook(place) {
-    const listed = fetch(new URL("book.json", ROOT)).then((answer) => answer.json());
-    const [found, book] = await Promise.all([whatThereIs(), listed]);
-    const button = document.createElement("button");
-    button.type = "button";
-    button.textContent = `Keep the book on this device (${MB(book.bytes + (found ? sizeOf(found) : 0))})`;
-    const said = document.createElement("span");
-    said.setAttribute("role", "status");
-    button.addEventListener("click", async () => {
-      button.disabled = true;
-      const addresses = [...book.files, "alive/alive.json"].map((name) => new URL(name, ROOT).href);
-      if (found) addresses.push(...filesOfLabs(found));
-      try {
-        await keep(addresses, ({ done, total }) => { said.textContent = `${Math.floor((100 * done) / total)}%`; });
-        said.textContent = "All of it is here. It opens at the same address, also without a network.";
-      } catch (failure) {
-        said.textContent = `It cannot be kept: ${failure.message}.`;
-        button.disabled = false;
-      }
-    });
-    place.append(button, said);
-  }
-
-  document.addEventListener("DOMContentLoaded", () => document.querySelectorAll(".lab-keep").forEach(offerBook));
-  addEventListener("load", () => {
-    if (!ON_THIS_MACHINE) navigator.serviceWorker?.register(new URL("offline.js", ROOT)).catch(() => {});
-  });
 
   // ---- recordings ------------------------------------------------------------------------------
 
@@ -130,12 +89,11 @@
         await module.takeOver({
           element, recording, time: first?.time ?? shown, commands, small: onSmallLine(), say: (text) => { said.textContent = text; },
         });
+        storeForOffline(found).catch(() => {});
       } catch (failure) {
         said.textContent = `The lab does not run here: ${failure.message}. The recording stays.`;
       }
       button.disabled = false;
-      keep([location.href, ...loadedHere(), ...filesOfLabs(found)])
-        .then(() => { window.redislabKept = true; }, () => {});
     }
     button.addEventListener("click", () => takeOver(first?.then ?? []));
     // A node or a link of the drawing is as good as the button.

@@ -7,17 +7,17 @@ Sphinx knows which pages to make again.
 """
 
 import hashlib
-import json
+import posixpath
 import shutil
 import sys
 from collections.abc import Mapping, Sequence
 from importlib import metadata
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 
 import nbformat
 import plotly
 
-from book.tools import alive
+from book.tools import alive, manifest
 from book.tools.execute import Run, executed_path
 from book.tools.inserts import filled
 from book.tools.lessons import Lesson, pages
@@ -29,7 +29,7 @@ from book.tools.status import status_page
 from redislab.views.static import STATIC_PATH
 
 STATUS = "book/status"
-BOOK = "book.json"
+BOOK = manifest.NAME
 """The list of the book's files, for readers who keep all of it."""
 
 FRONT = """\
@@ -38,13 +38,13 @@ FRONT = """\
 <head>
 <meta charset="utf-8">
 <title>The Redis Lab</title>
-<link rel="icon" href="_static/favicon.svg" type="image/svg+xml">
+<link rel="icon" href="{icon}" type="image/svg+xml">
 <meta http-equiv="refresh" content="0; url={page}">
 </head>
 <body><p><a href="{page}">The Redis Lab</a></p></body>
 </html>
 """
-"""The site's front door. Jupyter Book's own has no icon, so browsers ask for one in vain."""
+"""A folder's index page. Jupyter Book's own has no icon, so browsers ask for one in vain."""
 
 
 class Site:
@@ -102,10 +102,12 @@ class Site:
             made = alive.make(self._root)
         except alive.AliveError as problem:
             _fill(labs, {alive.LIST: b"{}"})
+            self._finish()
             return str(problem)
         # The list last: what it names is there then.
         names = sorted(_files(made), key=lambda name: name == alive.LIST)
         _fill(labs, {name: (made / name).read_bytes() for name in names})
+        self._finish()
         return ""
 
     def _assemble(self, runs: Mapping[tuple[str, str], Run]) -> list[str]:
@@ -157,7 +159,9 @@ class Site:
 
     def _publish(self) -> None:
         """Copy what is new to the folder that is served, each file whole; take away the rest."""
-        made = _files(self._pages)
+        # Without .nojekyll, GitHub Pages leaves out every folder whose name starts with "_".
+        extras = {".nojekyll": b"", **_index_pages(self._root)}
+        made = [name for name in _files(self._pages) if name not in extras]
         for name in made:
             page, target = self._pages / name, self.html / name
             about = page.stat()
@@ -169,22 +173,19 @@ class Site:
             fresh = target.with_name(f".{target.name}.new")
             shutil.copy2(page, fresh)
             fresh.replace(target)
-        (self.html / "index.html").write_text(
-            FRONT.format(page=f"{pages(self._root)[0]}.html"), encoding="utf-8"
-        )
-        # What a reader who wants the whole book without a network has to load.
-        book = [name for name in made if not name.startswith(("_sources/", "_extra/"))]
-        # The index depends on the order in which the pages were made.
-        sized = [self._pages / name for name in book if name != "searchindex.js"]
-        size = sum(path.stat().st_size for path in sized)
-        listed = json.dumps({"files": [*book, "index.html"], "bytes": size})
-        (self.html / BOOK).write_text(listed, encoding="utf-8")
+        for name, content in extras.items():
+            _replace(self.html / name, content)
         labs = self.html / alive.FOLDER
         if not (labs / alive.LIST).exists():
             _fill(labs, {alive.LIST: b"{}"})  # until they are made, pages find that there are none
-        for name in set(_files(self.html)) - {*made, "index.html", BOOK}:
+        for name in set(_files(self.html)) - {*made, *extras, BOOK}:
             if not name.startswith(f"{alive.FOLDER}/"):
                 (self.html / name).unlink()
+        self._finish()
+
+    def _finish(self) -> None:
+        """Write the manifest. It comes last, because it describes all other files."""
+        _replace(self.html / BOOK, manifest.manifest(self.html))
 
     def _frame(self) -> str:
         """A digest of what changes all pages at once: then they are made from scratch."""
@@ -194,7 +195,7 @@ class Site:
             root / "_toc.yml",
             *sorted((root / "book" / "extensions").glob("*.py")),
             *sorted((root / "book" / "static").iterdir()),
-            Path(__file__).parent / "pages.py",
+            *(Path(__file__).with_name(name) for name in ("pages.py", "site.py", "manifest.py")),
         ):
             digest.update(path.name.encode() + b"\0" + path.read_bytes())
         installed = {f"{item.name}=={item.version}" for item in metadata.distributions()}
@@ -226,6 +227,27 @@ def _lesson_page(root: Path, lesson: Lesson, run: Run | None) -> tuple[str, list
                 problems.append(str(problem))
                 problem.cell.outputs = [error_output("OutputError", str(problem))]
     return nbformat.writes(notebook), problems  # type: ignore[no-untyped-call]
+
+
+def _index_pages(root: Path) -> dict[str, bytes]:
+    """Return an index.html for each folder of pages, which leads to the folder's first page."""
+    found: dict[str, bytes] = {}
+    for page in pages(root):
+        for folder in PurePosixPath(page).parents:
+            targets = {"page": f"{page}.html", "icon": "_static/favicon.svg"}
+            links = {key: posixpath.relpath(path, folder) for key, path in targets.items()}
+            found.setdefault(str(folder / "index.html"), FRONT.format(**links).encode())
+    return found
+
+
+def _replace(path: Path, content: bytes) -> None:
+    """Write a file atomically, unless it has this content already."""
+    if path.exists() and path.read_bytes() == content:
+        return
+    path.parent.mkdir(parents=True, exist_ok=True)
+    fresh = path.with_name(f".{path.name}.new")
+    fresh.write_bytes(content)
+    fresh.replace(path)
 
 
 def _files(folder: Path) -> list[str]:

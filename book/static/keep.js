@@ -1,0 +1,253 @@
+// "Keep the book": download every file that book.json lists, for reading and running offline.
+//
+// Each version of the site gets a cache of its own, and the manifest goes in last. The service worker
+// (offline.js) uses only a cache that has its manifest, and the previous version is deleted only then.
+// So an update that fails or is interrupted leaves the previous book whole, and resumes later.
+// The page downloads, not the worker, because browsers end a worker that is busy for minutes.
+
+{
+  /** @typedef {{bytes: number, sha256: string | null}} Entry */
+  /** @typedef {{version: string, bytes: number, contents: Record<string, Entry>}} Manifest */
+  /** @typedef {{name: string, reason: string}} Failure */
+
+  const ROOT = new URL("../", /** @type {HTMLScriptElement} */ (document.currentScript).src).href;
+  const MANIFEST = `${ROOT}book.json`;
+  const KEPT_PREFIX = `redislab-kept ${ROOT} `;
+  const PARALLEL_DOWNLOADS = 4;
+  const FAILURES_SHOWN = 3;
+  const NO_CONNECTION = "no connection";
+
+  // Other sites may get this machine's address one day, so there the worker is installed only on request.
+  const ON_THIS_MACHINE = /^(localhost|127\..*|\[::1\])$/.test(location.hostname);
+  const SUPPORTED = "serviceWorker" in navigator && "caches" in window;
+
+  /** @param {number} bytes */
+  const megabytes = (bytes) => `${Math.max(1, Math.round(bytes / 1e6))} MB`;
+
+  async function startWorker() {
+    // Offline, registering fails although the worker is there.
+    await navigator.serviceWorker.register(`${ROOT}offline.js`).catch((failure) => {
+      if (!navigator.serviceWorker.controller) throw failure;
+    });
+    return /** @type {ServiceWorker} */ ((await navigator.serviceWorker.ready).active);
+  }
+
+  /**
+   * Have the worker store some files as visited. Resolves to whether all of them are stored.
+   * @param {string[]} addresses
+   * @returns {Promise<boolean>}
+   */
+  async function store(addresses) {
+    if (!SUPPORTED) return false;
+    const worker = await startWorker();
+    return new Promise((resolve) => {
+      const { port1, port2 } = new MessageChannel();
+      port1.onmessage = ({ data }) => {
+        if (data.done === data.total) resolve(!data.failed);
+      };
+      worker.postMessage({ keep: addresses }, [port2]);
+    });
+  }
+
+  Object.assign(window, { redislabOffline: { store } }); // for alive.js
+
+  // ---- downloading -----------------------------------------------------------------------------
+
+  /** Return the names of this site's downloads, complete or not. */
+  const downloads = async () => (await caches.keys()).filter((name) => name.startsWith(KEPT_PREFIX));
+
+  /** Return the manifest of the complete book on this device. @returns {Promise<Manifest | null>} */
+  async function keptManifest() {
+    for (const cacheName of (await downloads()).reverse()) {
+      const response = await caches.match(MANIFEST, { cacheName });
+      if (response) return response.json();
+    }
+    return null;
+  }
+
+  /** @param {RequestCache} cache @returns {Promise<Manifest>} */
+  async function fetchManifest(cache) {
+    const response = await fetch(MANIFEST, { cache }).catch(() => null);
+    if (!response?.ok) throw new Error(`book.json did not load (${response ? `HTTP ${response.status}` : NO_CONNECTION})`);
+    return response.json();
+  }
+
+  /** @param {Blob} content @param {Entry} entry */
+  async function matches(content, { sha256 }) {
+    if (!sha256) return false;
+    const digest = new Uint8Array(await crypto.subtle.digest("SHA-256", await content.arrayBuffer()));
+    return [...digest].map((byte) => byte.toString(16).padStart(2, "0")).join("").startsWith(sha256);
+  }
+
+  /** Return a file's content, from another cache if it has not changed. @param {string} name @param {Entry} entry */
+  async function contentOf(name, entry) {
+    const address = ROOT + encodeURI(name);
+    for (const cacheName of await caches.keys()) {
+      const stored = await (await caches.match(address, { cacheName, ignoreVary: true }))?.blob();
+      if (stored && (await matches(stored, entry))) return stored;
+    }
+    const disconnected = () => { throw new Error(NO_CONNECTION); };
+    const response = await fetch(address, { cache: "no-store" }).catch(disconnected);
+    if (response.status !== 200) throw new Error(`HTTP ${response.status}`);
+    const content = await response.blob().catch(disconnected);
+    // Some hosts add scripts of their own to pages, so pages cannot be verified.
+    const verifiable = entry.sha256 && !name.endsWith(".html");
+    if (verifiable && !(await matches(content, entry))) throw new Error("the server sent a different version");
+    return content;
+  }
+
+  /**
+   * Download what is missing of this version, and if nothing fails, make it the kept book.
+   * @param {Manifest} manifest
+   * @param {(share: number) => void} onProgress
+   * @returns {Promise<Failure[]>}
+   */
+  async function download(manifest, onProgress) {
+    const cacheName = KEPT_PREFIX + manifest.version;
+    const cache = await caches.open(cacheName);
+    const queue = Object.entries(manifest.contents);
+    /** @type {Failure[]} */
+    const failures = [];
+    let done = 0;
+    async function work() {
+      for (let next = queue.shift(); next; next = queue.shift()) {
+        const [name, entry] = next;
+        const address = ROOT + encodeURI(name);
+        try {
+          if (!(await cache.match(address))) await cache.put(address, new Response(await contentOf(name, entry)));
+        } catch (failure) {
+          failures.push({ name, reason: reasonOf(failure) });
+        }
+        done += entry.bytes;
+        onProgress(done / manifest.bytes);
+      }
+    }
+    await Promise.all(Array.from({ length: PARALLEL_DOWNLOADS }, work));
+    if (!failures.length) await cache.put(MANIFEST, Response.json(manifest));
+    for (const other of await downloads()) {
+      const stillNeeded = failures.length && (await caches.match(MANIFEST, { cacheName: other }));
+      if (other !== cacheName && !stillNeeded) await caches.delete(other);
+    }
+    return failures.sort((a, b) => a.name.localeCompare(b.name));
+  }
+
+  /** @param {unknown} failure */
+  function reasonOf(failure) {
+    const { name, message } = /** @type {Error} */ (failure);
+    return name === "QuotaExceededError" ? "no room on this device" : message.replace(/\.$/, "");
+  }
+
+  /** Run one change to the caches at a time, across tabs. @template T @param {() => Promise<T>} change */
+  const exclusively = (change) => navigator.locks.request(KEPT_PREFIX, change);
+
+  // ---- the buttons -----------------------------------------------------------------------------
+
+  // Every page keeps the book up to date. Only a page with a `.lab-keep` element shows these.
+  const keepButton = Object.assign(document.createElement("button"), { type: "button", hidden: true });
+  const removeButton = Object.assign(document.createElement("button"), {
+    type: "button", hidden: true, textContent: "Remove it from this device",
+  });
+  const statusLine = Object.assign(document.createElement("span"), { className: "lab-keep-status" });
+  statusLine.setAttribute("role", "status");
+
+  /**
+   * Show what is on this device, and return whether a requested download is still to be done.
+   * @param {Manifest} manifest the site's current version
+   * @param {string} [problem] why the last attempt failed
+   */
+  async function showState(manifest, problem = "") {
+    const [kept, started] = await Promise.all([keptManifest(), downloads()]);
+    const current = kept?.version === manifest.version;
+    const changed = Object.entries(manifest.contents)
+      .filter(([name, { sha256 }]) => !sha256 || kept?.contents[name]?.sha256 !== sha256);
+    const size = megabytes(changed.reduce((sum, [, { bytes }]) => sum + bytes, 0));
+    keepButton.textContent = kept ? `Keep the book up to date (${size})` : `Keep the book on this device (${size})`;
+    if (problem) keepButton.textContent = "Keep the book: try again";
+    keepButton.hidden = current;
+    removeButton.hidden = !started.length;
+    keepButton.disabled = removeButton.disabled = false;
+
+    let state = "";
+    if (current) state = "All of it is here. It opens at the same address, also without a network.";
+    else if (kept) state = "Without a network you get the earlier version of the book, which is complete.";
+    else if (started.length) state = "The book on this device is incomplete.";
+    statusLine.textContent = current ? state : `${problem} ${state}`.trim();
+    return started.length > 0 && !current;
+  }
+
+  /** @param {Failure[]} failures @param {Manifest} manifest */
+  function describe(failures, manifest) {
+    if (!failures.length) return "";
+    const shown = failures.slice(0, FAILURES_SHOWN).map(({ name, reason }) => `${name} (${reason})`);
+    if (failures.length > shown.length) shown.push(`and ${failures.length - shown.length} more`);
+    return `${failures.length} of ${Object.keys(manifest.contents).length} files could not be stored: ${shown.join(", ")}.`;
+  }
+
+  /** @param {Manifest} manifest the last one known, to fall back on if the server is gone */
+  async function keep(manifest) {
+    keepButton.disabled = removeButton.disabled = true;
+    statusLine.textContent = "Downloading the book";
+    let problem;
+    try {
+      await startWorker();
+      problem = await exclusively(async () => {
+        manifest = await fetchManifest("no-store");
+        const failures = await download(manifest, (share) => {
+          const text = `Downloading the book: ${Math.floor(100 * share)}%`;
+          if (statusLine.textContent !== text) statusLine.textContent = text; // screen readers repeat each change
+        });
+        return describe(failures, manifest);
+      });
+    } catch (failure) {
+      problem = `The book could not be stored: ${reasonOf(failure)}.`;
+    }
+    await showState(manifest, problem);
+  }
+
+  /** @param {Manifest} manifest */
+  async function remove(manifest) {
+    keepButton.disabled = removeButton.disabled = true;
+    await exclusively(async () => {
+      for (const name of [...(await downloads()), `redislab-visited ${ROOT}`]) await caches.delete(name);
+    });
+    await showState(manifest);
+    keepButton.focus();
+  }
+
+  /** @param {string} reason */
+  function showUnavailable(reason) {
+    Object.assign(keepButton, { textContent: "Keep the book on this device", hidden: false, disabled: true });
+    statusLine.textContent = reason;
+  }
+
+  async function start() {
+    const place = document.querySelector(".lab-keep");
+    const controls = Object.assign(document.createElement("span"), { className: "lab-keep-controls" });
+    controls.append(keepButton, removeButton, statusLine);
+    place?.append(controls);
+    if (!SUPPORTED) {
+      showUnavailable(isSecureContext
+        ? "This browser cannot keep the book. A private window often cannot."
+        : "Browsers keep a site only from an https address, and this one is plain http. Labs still run here.");
+      return;
+    }
+    if (!place && !(await downloads()).length) return;
+    const manifest = await fetchManifest("no-cache");
+    keepButton.addEventListener("click", () => {
+      navigator.storage?.persist?.(); // or the browser may evict the book when the disk fills up
+      keep(manifest);
+    });
+    removeButton.addEventListener("click", () => remove(manifest));
+    const due = await showState(manifest);
+    // On this machine the site may be halfway through a build.
+    const saveData = /** @type {{connection?: {saveData?: boolean}}} */ (navigator).connection?.saveData;
+    if (due && !saveData && !ON_THIS_MACHINE) await keep(manifest);
+  }
+
+  document.addEventListener("DOMContentLoaded", () => {
+    start().catch((failure) => showUnavailable(`The book cannot be kept now: ${reasonOf(failure)}.`));
+  });
+  addEventListener("load", () => {
+    if (SUPPORTED && !ON_THIS_MACHINE) startWorker().catch(() => {});
+  });
+}
