@@ -51,4 +51,5 @@ parts:
       - file: book/appendix-errata
       - file: book/appendix-since-7
       - file: book/about
+      - file: book/credits
       - file: book/status

@@ -9,7 +9,8 @@ started.
 `outputs.py` makes outputs work without a kernel, `notices.py` speaks for a lesson that failed or
 has not run, `site.py` lays out what Jupyter Book reads, and `inserts.py` adds a recording and a
 table to pages that are not notebooks. `pages.py` keeps Sphinx alive between two lessons, so each
-costs a second instead of ten.
+costs a second instead of ten. `credits.py` generates the credits page and collects the license
+texts, and `manifest.py` lists the files that a reader needs offline.
 
 `serve.py` serves the site. While lessons run it sends `building.js` along, so the files of the site
 know nothing of it. `node.py` has npm install what a lesson's program for Node.js needs.

@@ -93,7 +93,7 @@ def lessons(root: Path) -> list[Lesson]:
     return found
 
 
-GENERATED = ("book/status",)
+GENERATED = ("book/credits", "book/status")
 """Pages that the build writes itself."""
 
 

@@ -18,6 +18,9 @@ import nbformat
 import plotly
 
 from book.tools import alive, manifest
+from book.tools.credits import FOLDER as LICENSES
+from book.tools.credits import PAGE as CREDITS
+from book.tools.credits import credits_page, license_files
 from book.tools.execute import Run, executed_path
 from book.tools.inserts import filled
 from book.tools.lessons import Lesson, pages
@@ -141,6 +144,8 @@ class Site:
                 text, wrong = self._lesson(lessons[page], runs.get((page, self._worlds[page])))
                 files[f"{page}.ipynb"] = text.encode()
                 problems += wrong
+            elif page == CREDITS:
+                files[f"{page}.md"] = credits_page(root).encode()
             elif page != STATUS:
                 text = (root / f"{page}.md").read_text(encoding="utf-8")
                 files[f"{page}.md"] = filled(text, page, self._lessons, root / "_build").encode()
@@ -179,12 +184,14 @@ class Site:
         if not (labs / alive.LIST).exists():
             _fill(labs, {alive.LIST: b"{}"})  # until they are made, pages find that there are none
         for name in set(_files(self.html)) - {*made, *extras, BOOK}:
-            if not name.startswith(f"{alive.FOLDER}/"):
+            if not name.startswith((f"{alive.FOLDER}/", f"{LICENSES}/")):
                 (self.html / name).unlink()
         self._finish()
 
     def _finish(self) -> None:
-        """Write the manifest. It comes last, because it describes all other files."""
+        """Write what depends on both pages and labs: the license texts, and last the manifest."""
+        texts = license_files(self._root) if CREDITS in pages(self._root) else {}
+        _fill(self.html / LICENSES, {PurePosixPath(path).name: texts[path] for path in texts})
         _replace(self.html / BOOK, manifest.manifest(self.html))
 
     def _frame(self) -> str:
