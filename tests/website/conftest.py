@@ -4,10 +4,12 @@ These tests run on every CI run. With the variable CI set, a missing prerequisit
 """
 
 import json
+import shutil
 
 import pytest
 
-from tests.book.conftest import address, chromium, reader, site, unavailable
+from tests.book.conftest import address, chromium, reader, site, start_chromium, unavailable
+from tests.website.hosting import Nginx
 
 __all__ = ["address", "chromium", "reader", "site"]
 
@@ -19,3 +21,23 @@ def labs(site):
     if not about:
         unavailable("the website was built without labs")
     return about
+
+
+@pytest.fixture
+def nginx(site, tmp_path):
+    """Serve a copy of the site with nginx."""
+    server = Nginx(site, tmp_path)
+    try:
+        server.start()
+        yield server
+    finally:
+        server.stop()
+        shutil.rmtree(server.folder)  # pytest would keep every copy
+
+
+@pytest.fixture
+def new_browser():
+    """Start a browser with an empty profile: no HTTP cache, no storage, no service worker."""
+    browser = start_chromium()
+    yield browser
+    browser.quit()

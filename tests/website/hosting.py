@@ -1,0 +1,112 @@
+"""A copy of the built site behind the real nginx, in a subfolder."""
+
+import json
+import os
+import re
+import shutil
+import socket
+import subprocess
+import time
+from pathlib import Path
+
+from book.tools import manifest
+from redislab.worlds.ports import free_port
+from tests.book.conftest import SECURE_HOST, unavailable
+from tests.patience import until
+
+FOLDER = "course"
+YEAR = 365 * 24 * 3600
+
+# The settings of Debian's nginx.conf that a browser can notice. A single process keeps its user,
+# so it can read the test's folder whether or not that user is root.
+CONFIG = """\
+daemon off;
+master_process off;
+pid "{home}/nginx.pid";
+events {{}}
+http {{
+    include "{types}";
+    default_type application/octet-stream;
+    gzip on;
+    log_format requests "$status $uri";
+    access_log "{home}/access.log" requests;
+    {temp_paths}
+    server {{
+        listen 127.0.0.1:{port};
+        root "{home}/www";
+    }}
+}}
+"""
+TEMP_KINDS = ("client_body", "proxy", "fastcgi", "uwsgi", "scgi")
+
+
+class Nginx:
+    """Serves `folder`, a copy of the site that a test may change. It keeps its port on restart."""
+
+    def __init__(self, site, home):
+        search_path = os.pathsep.join([os.environ.get("PATH", ""), "/usr/sbin"])
+        self._program = shutil.which("nginx", path=search_path)
+        if not self._program:
+            unavailable("nginx is not installed (apt install nginx)")
+        self._home = home
+        self._process = None
+        self.port = free_port()
+        self.folder = shutil.copytree(site, home / "www" / FOLDER)
+        self.age()
+        temp_paths = " ".join(f'{kind}_temp_path "{home}/{kind}";' for kind in TEMP_KINDS)
+        config = CONFIG.format(
+            home=home, port=self.port, types=self._stock_types(), temp_paths=temp_paths
+        )
+        (home / "nginx.conf").write_text(config, encoding="utf-8")
+
+    def address(self, host=SECURE_HOST):
+        """Return the site's root address, without the final slash."""
+        return f"http://{host}:{self.port}/{FOLDER}"
+
+    def start(self):
+        command = [self._program, "-e", "stderr", "-p", self._home, "-c", self._home / "nginx.conf"]
+        self._process = subprocess.Popen(command)
+        until(self._listens, "nginx did not start")
+
+    def stop(self):
+        if self._process:
+            self._process.terminate()
+            self._process.wait()
+            self._process = None
+
+    def age(self):
+        """Date all files back a year, so that browsers take them to be fresh for weeks."""
+        then = time.time() - YEAR
+        for path in self.folder.rglob("*"):
+            os.utime(path, (then, then))
+
+    def requests(self):
+        """Return the status and the path within the site of each request so far."""
+        lines = (self._home / "access.log").read_text(encoding="utf-8").splitlines()
+        pairs = (line.split(" ", 1) for line in lines)
+        return [(int(status), path.removeprefix(f"/{FOLDER}/")) for status, path in pairs]
+
+    def downloads(self):
+        """Return the paths of the files that were sent in full."""
+        return [path for status, path in self.requests() if status == 200]
+
+    def manifest(self):
+        return json.loads((self.folder / manifest.NAME).read_text(encoding="utf-8"))
+
+    def edit(self, name, change):
+        """Replace a text file's content with what `change` makes of it."""
+        path = self.folder / name
+        path.write_text(change(path.read_text(encoding="utf-8")), encoding="utf-8")
+
+    def publish(self):
+        """Write the manifest of the changed site, as the build does last."""
+        (self.folder / manifest.NAME).write_bytes(manifest.manifest(self.folder))
+
+    def _stock_types(self):
+        built = subprocess.run([self._program, "-V"], capture_output=True, text=True, check=True)
+        return Path(re.search(r"--conf-path=(\S+)", built.stderr)[1]).with_name("mime.types")
+
+    def _listens(self):
+        assert self._process.poll() is None, "nginx has exited"
+        with socket.socket() as probe:
+            return probe.connect_ex(("127.0.0.1", self.port)) == 0

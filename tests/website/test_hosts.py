@@ -1,0 +1,81 @@
+"""The site on ordinary hosts: behind nginx, in a subfolder, under a name that is not localhost."""
+
+import urllib.request
+from pathlib import PurePosixPath
+
+import pytest
+from bs4 import BeautifulSoup
+
+from book.tools.lessons import pages
+from tests.book.conftest import INSECURE_HOST, ROOT
+from tests.website.visitor import HOW_TO_RUN, WELCOME, Visitor
+
+pytestmark = [pytest.mark.site, pytest.mark.browser]
+
+CLUSTER_LESSON = "notebooks/04-cluster/slots-and-redirection.html"
+
+
+def start_taken(nginx, labs):
+    """Return which of the files that only one of the two starts needs were downloaded."""
+    downloads = nginx.downloads()
+    names = ("memory", "first-library")
+    return [name for name in names if f"alive/{labs['files'][name]}" in downloads]
+
+
+@pytest.mark.parametrize(
+    ("connection", "start"),
+    [({"downlink": 10}, "memory"), ({"saveData": True}, "first-library")],
+    ids=["fast", "data-saver"],
+)
+def test_the_welcome_lab_runs_with_the_start_that_suits_the_connection(
+    nginx, new_browser, labs, connection, start
+):
+    visitor = Visitor(new_browser, nginx.address(), **connection)
+    visitor.go(WELCOME)
+    visitor.kill_the_master()
+    assert start_taken(nginx, labs) == [start]
+    assert visitor.complaints() == []
+
+
+def test_a_slow_connection_runs_the_welcome_lab_another_kind_of_lab_and_a_cell(
+    nginx, new_browser, labs
+):
+    visitor = Visitor(new_browser, nginx.address(), downlink=4)
+    visitor.go(WELCOME)
+    visitor.kill_the_master()
+    visitor.go(CLUSTER_LESSON)
+    visitor.take_over()
+    # On a fresh page, so that the cell does not profit from what the lab has loaded.
+    visitor.go(CLUSTER_LESSON)
+    visitor.run_cell(visitor.cell_with(".output.stream"))
+    assert start_taken(nginx, labs) == ["first-library"]
+    assert visitor.complaints() == []
+
+
+def test_plain_http_runs_labs_and_explains_why_the_book_cannot_be_kept(nginx, new_browser, labs):
+    visitor = Visitor(new_browser, nginx.address(INSECURE_HOST))
+    visitor.go(WELCOME)
+    assert visitor.run("return [isSecureContext, 'serviceWorker' in navigator]") == [False, False]
+    visitor.kill_the_master()
+    visitor.go(CLUSTER_LESSON)
+    visitor.run_cell(visitor.cell_with(".output.stream"))
+    visitor.go(HOW_TO_RUN)
+    visitor.wait_for_text("only from an https address", ".lab-keep")
+    assert visitor.run("return document.querySelector('.lab-keep button').disabled")
+    assert visitor.complaints() == []
+
+
+def test_every_folder_address_leads_to_its_first_page(nginx):
+    first_pages = {}
+    for page in pages(ROOT):
+        for folder in PurePosixPath(page).parents:
+            first_pages.setdefault(folder, f"{page}.html")
+    assert len(first_pages) > 2
+    for folder, page in first_pages.items():
+        with urllib.request.urlopen(f"{nginx.address('127.0.0.1')}/{folder}/") as response:
+            link = BeautifulSoup(response.read(), "html.parser").a["href"]
+        assert (nginx.folder / folder / link).resolve() == (nginx.folder / page).resolve()
+
+
+def test_github_pages_is_told_not_to_drop_folders_with_an_underscore(site):
+    assert (site / ".nojekyll").is_file()

@@ -1,0 +1,168 @@
+"""Keeping the book: all of it works once the server is gone, or the page says what is missing."""
+
+import json
+
+import pytest
+from selenium.webdriver.common.action_chains import ActionChains
+from selenium.webdriver.common.keys import Keys
+
+from book.tools.lessons import pages
+from tests.book.conftest import ROOT
+from tests.patience import until
+from tests.website.visitor import COMPLETE, HOW_TO_RUN, LAB_SECONDS, WELCOME, Visitor
+
+pytestmark = [pytest.mark.site, pytest.mark.browser]
+
+CHART_LESSON = "notebooks/03-sentinel/clients-and-passwords"
+CLUSTER_LESSON = "notebooks/04-cluster/slots-and-redirection"
+
+STORED_BYTES = """
+return (async () => {
+  let bytes = 0;
+  for (const name of (await caches.keys()).filter((each) => each.startsWith("redislab-kept"))) {
+    for (const response of await (await caches.open(name)).matchAll()) {
+      bytes += (await response.blob()).size;
+    }
+  }
+  return bytes;
+})();
+"""
+
+
+@pytest.fixture
+def visitor(nginx, new_browser, labs):
+    return Visitor(new_browser, nginx.address())
+
+
+def disconnect(visitor, nginx):
+    visitor.browser.get("about:blank")
+    nginx.stop()
+    visitor.clear_http_cache()
+    visitor.complaints()
+
+
+def test_the_manifest_lists_every_file_of_the_labs(site, labs):
+    listed = json.loads((site / "book.json").read_text(encoding="utf-8"))["contents"]
+    sizes = {name: entry["bytes"] for name, entry in listed.items()}
+    assert {f"alive/{name}": size for name, size in labs["sizes"].items()}.items() <= sizes.items()
+    assert "alive/alive.json" in listed
+
+
+@pytest.mark.timeout(300)
+def test_the_kept_book_works_without_the_server(visitor, nginx, tmp_path):
+    visitor.go(HOW_TO_RUN)
+    label = visitor.button("Keep the book").text
+    visitor.keep_the_book()
+    stated = int(label.rpartition("(")[2].removesuffix(" MB)"))
+    assert abs(visitor.run(STORED_BYTES) / 1e6 - stated) < 0.7
+    disconnect(visitor, nginx)
+
+    check_addresses_open(visitor)
+    check_every_page_opens(visitor)
+    check_search(visitor)
+    check_both_starts(visitor)
+    check_chart(visitor)
+    check_editing(visitor, tmp_path / "downloads")
+    visitor.go(HOW_TO_RUN)
+    visitor.wait_for_text(COMPLETE, ".lab-keep")
+    assert visitor.complaints() == []
+
+
+def check_addresses_open(visitor):
+    for address, page in [
+        ("", WELCOME),
+        ("book/", WELCOME),
+        ("notebooks/04-cluster", "notebooks/04-cluster/build-a-cluster.html"),
+    ]:
+        visitor.go(address)
+        visitor.wait(f"return location.href === '{visitor.address}/{page}'")
+
+
+def check_every_page_opens(visitor):
+    for page in pages(ROOT):
+        visitor.open(f"{page}.html")  # waits for its charts and recordings
+        assert visitor.text("article h1"), page
+        assert visitor.complaints() == [], page
+
+
+def check_search(visitor):
+    visitor.go("search.html?q=throughput")
+    visitor.wait("return document.querySelectorAll('#search-results .context').length > 3")
+
+
+def check_both_starts(visitor):
+    visitor.connect(downlink=4)
+    visitor.go(WELCOME)
+    visitor.kill_the_master()
+    visitor.connect(downlink=10)
+    visitor.go(f"{CLUSTER_LESSON}.html")
+    visitor.take_over()
+
+
+def check_chart(visitor):
+    visitor.go(f"{CHART_LESSON}.html")
+    cell = visitor.cell_with(".lab-chart .main-svg")
+    visitor.run_cell(cell)
+    drawn = "const chart = arguments[0].querySelector('.main-svg'); return chart && !chart.old"
+    until(lambda: visitor.run(drawn, cell), "the cell drew no new chart")
+
+
+def check_editing(visitor, downloads):
+    """Edit a cell of the open lesson, complete a name, run the cell, and download the lesson."""
+    cell = visitor.wait("return document.querySelector('.cell.tag_parameters')")
+    visitor.press("Edit", cell)
+    visitor.wait("return document.activeElement.classList.contains('cm-content')", LAB_SECONDS)
+    keys = ActionChains(visitor.browser).key_down(Keys.CONTROL).send_keys(Keys.END)
+    keys.key_up(Keys.CONTROL).send_keys("\nprint('off' + 'line')\nseed.bit_l", Keys.TAB).perform()
+    visitor.wait_for_text("bit_length", ".cm-tooltip-autocomplete")
+    visitor.browser.find_element("css selector", ".cm-tooltip-autocomplete li").click()
+    visitor.press("Run", cell)
+    visitor.wait_for_text("offline", ".tag_parameters .cell_output")
+
+    behavior = {"behavior": "allow", "downloadPath": str(downloads)}
+    visitor.browser.execute_cdp_cmd("Browser.setDownloadBehavior", behavior)
+    visitor.press("Download as notebook", cell)
+    [notebook] = until(lambda: list(downloads.glob("*.ipynb")), "nothing was downloaded")
+    until(lambda: "seed.bit_length" in notebook.read_text(encoding="utf-8"), "the edit is missing")
+
+
+def test_files_that_fail_are_named_and_a_retry_fetches_only_those(visitor, nginx, labs):
+    missing, damaged = f"alive/{labs['files']['charts']}", "_static/redislab/kind-ring.js"
+    originals = {name: (nginx.folder / name).read_bytes() for name in (missing, damaged)}
+    (nginx.folder / missing).unlink()
+    (nginx.folder / damaged).write_text("<html>A host's error page</html>", encoding="utf-8")
+    visitor.go(HOW_TO_RUN)
+    visitor.press("Keep the book")
+    visitor.wait_for_text("could not be stored", ".lab-keep")
+    status = visitor.text(".lab-keep")
+    assert f"2 of {len(nginx.manifest()['files'])} files" in status
+    assert f"{missing} (HTTP 404)" in status
+    assert f"{damaged} (the server sent a different version)" in status
+    assert COMPLETE not in status
+
+    nginx.stop()
+    visitor.press("Keep the book: try again")
+    visitor.wait_for_text("book.json did not load (no connection)", ".lab-keep")
+
+    for name, content in originals.items():
+        (nginx.folder / name).write_bytes(content)
+    nginx.start()
+    before = len(nginx.downloads())
+    visitor.press("Keep the book: try again")
+    visitor.wait_for_text(COMPLETE, ".lab-keep")
+    assert set(nginx.downloads()[before:]) - {"offline.js"} == {"book.json", missing, damaged}
+
+    visitor.press("Remove it")
+    visitor.button("Keep the book on this device")
+    assert visitor.run(STORED_BYTES) == 0
+    assert COMPLETE not in visitor.text(".lab-keep")
+
+
+def test_a_full_disk_is_reported(visitor, nginx):
+    origin = nginx.address().rpartition("/")[0]
+    quota = {"origin": origin, "quotaSize": nginx.manifest()["bytes"] // 2}
+    visitor.browser.execute_cdp_cmd("Storage.overrideQuotaForOrigin", quota)
+    visitor.go(HOW_TO_RUN)
+    visitor.press("Keep the book")
+    visitor.wait_for_text("no room on this device", ".lab-keep")
+    assert COMPLETE not in visitor.text(".lab-keep")

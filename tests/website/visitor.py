@@ -1,0 +1,105 @@
+"""A first-time visitor, who has a browser of their own and finds buttons by their labels."""
+
+import json
+
+from tests.book.conftest import Reader
+from tests.patience import until
+
+WELCOME = "book/welcome.html"
+HOW_TO_RUN = "book/how-to-run.html"
+COMPLETE = "All of it is here"
+LAB_SECONDS = 60
+
+HELPERS = """
+window.findButton = (label, within) => [...(within ?? document).querySelectorAll("article button")]
+  .find((button) => !button.hidden && !button.disabled && button.textContent.startsWith(label));
+"""
+
+
+class Visitor(Reader):
+    """Unlike a `Reader`, keeps the browser's storage from page to page."""
+
+    def __init__(self, browser, address, **connection):
+        super().__init__(browser, address)
+        self.on_each_page(HELPERS)
+        self.connect(**{"downlink": 10, "saveData": False, **connection})
+
+    def on_each_page(self, script):
+        self.browser.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": script})
+
+    def connect(self, **connection):
+        """Set what `navigator.connection` reports on the next pages."""
+        for name, value in connection.items():
+            getter = f"{{get: () => {json.dumps(value)}, configurable: true}}"
+            self.on_each_page(
+                f"Object.defineProperty(NetworkInformation.prototype, '{name}', {getter})"
+            )
+
+    def go(self, page):
+        """Navigate as a link does. Opening the current address again would be a reload."""
+        self.browser.get("about:blank")
+        self.browser.get(f"{self.address}/{page}")
+
+    def clear_http_cache(self):
+        self.browser.execute_cdp_cmd("Network.clearBrowserCache", {})
+
+    def text(self, selector="article"):
+        return self.run("return document.querySelector(arguments[0])?.textContent ?? ''", selector)
+
+    def wait_for_text(self, words, selector="article", seconds=LAB_SECONDS):
+        until(
+            lambda: words in self.text(selector),
+            lambda: f"{words!r} is not in {self.text(selector)[-600:]!r}",
+            seconds,
+        )
+
+    def button(self, label, within=None):
+        """Wait for an enabled button whose label starts with these words."""
+        return until(
+            lambda: self.run("return findButton(...arguments)", label, within),
+            lambda: f"there is no button {label!r}; the page says {self._statuses()}",
+            LAB_SECONDS,
+        )
+
+    def press(self, label, within=None):
+        script = "arguments[0].scrollIntoView({block: 'center'}); arguments[0].click()"
+        self.run(script, self.button(label, within))
+
+    def wait_for_service_worker(self):
+        self.wait("return navigator.serviceWorker.controller?.state === 'activated'")
+
+    def keep_the_book(self):
+        self.go(HOW_TO_RUN)
+        self.press("Keep the book")
+        self.wait_for_text(COMPLETE, ".lab-keep")
+
+    def kill_the_master(self):
+        """Do what the first page asks for, and wait until the lab has reacted."""
+        self.press("Kill the master")
+        self.button("Back to")
+        self.wait_for_text("redis-1 is killed", ".lab-living .rl-stage")
+
+    def take_over(self):
+        self.press("Take over")
+        self.button("Back to")
+
+    def cell_with(self, selector):
+        """Return the first cell that contains such an element."""
+        return self.wait(f"return document.querySelector('.cell:has({selector})')")
+
+    def run_cell(self, cell):
+        """Run a cell, and wait until it has replaced the output that the page came with."""
+        script = "arguments[0].querySelectorAll('.cell_output *').forEach((e) => { e.old = true })"
+        self.run(script, cell)
+        self.press("Run", cell)
+        script = """
+            const output = arguments[0].querySelector('.cell_output .output');
+            return document.querySelector('.lab-error')
+              || (output && !output.old && findButton('Run', arguments[0]));
+        """
+        until(lambda: self.run(script, cell), self._statuses, LAB_SECONDS)
+        assert self.text(".lab-error") == ""
+
+    def _statuses(self):
+        script = "return [...document.querySelectorAll('[role=status]')].map((e) => e.textContent)"
+        return repr([text for text in self.run(script) if text])
