@@ -35,16 +35,19 @@
   const onSmallLine = () =>
     !ON_THIS_MACHINE && (Boolean(navigator.connection?.saveData) || (navigator.connection?.downlink ?? 10) < 10);
 
-  const partsOf = ({ files }) =>
-    ["loader", "script", "wasm", ...(onSmallLine() ? ["first-library", "first-redislab"] : ["memory"])]
-      .map((name) => files[name]);
-  const sizeOf = (found) => partsOf(found).reduce((sum, name) => sum + found.sizes[name], 0);
+  // Either start has the modules of the first page's kind of lab. Other kinds need the whole library as well.
+  const partsOf = ({ files }, kind) => [
+    "loader", "script", "wasm",
+    ...(onSmallLine() ? ["first-library", "first-redislab"] : ["memory"]),
+    ...(kind === "failover" ? [] : ["library", "redislab"]),
+  ].map((name) => files[name]);
+  const sizeOf = (found, kind) => partsOf(found, kind).reduce((sum, name) => sum + found.sizes[name], 0);
 
   window.redislabLabs = { address: ALIVE, whatThereIs, load, onSmallLine }; // for cells.js
 
   // A lab that has run once also runs offline, even if its page was loaded before the service worker existed.
-  async function storeForOffline(found) {
-    const ofLab = [found.page, found.worker, ...partsOf(found)].map((name) => new URL(name, ALIVE).href);
+  async function storeForOffline(found, kind) {
+    const ofLab = [found.page, found.worker, ...partsOf(found, kind)].map((name) => new URL(name, ALIVE).href);
     const ofPage = performance.getEntriesByType("resource")
       .filter(({ name, responseStatus = 200 }) => name.startsWith(ROOT.href) && responseStatus < 400)
       .map(({ name }) => name)
@@ -66,7 +69,7 @@
     // A page may say what its reader does first: {label, time: from which moment on, then: commands}.
     const first = JSON.parse(element.closest("[data-first]")?.dataset.first ?? "null");
     button.textContent = first?.label ?? "Take over from here";
-    said.textContent = `The lab runs in your browser. Loads ${MB(sizeOf(found))}, once.`;
+    said.textContent = `The lab runs in your browser. Loads ${MB(sizeOf(found, recording.kind))}, once.`;
     bar.append(button, said);
     element.dataset.alive = "";
     if (first) element.querySelector(".rl-stage").before(bar);
@@ -89,7 +92,7 @@
         await module.takeOver({
           element, recording, time: first?.time ?? shown, commands, small: onSmallLine(), say: (text) => { said.textContent = text; },
         });
-        storeForOffline(found).catch(() => {});
+        storeForOffline(found, recording.kind).catch(() => {});
       } catch (failure) {
         said.textContent = `The lab does not run here: ${failure.message}. The recording stays.`;
       }

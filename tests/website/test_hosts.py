@@ -1,5 +1,6 @@
 """The site on ordinary hosts: behind nginx, in a subfolder, under a name that is not localhost."""
 
+import re
 import urllib.request
 from pathlib import PurePosixPath
 
@@ -44,7 +45,11 @@ def test_a_slow_connection_runs_the_welcome_lab_another_kind_of_lab_and_a_cell(
     visitor.go(WELCOME)
     visitor.kill_the_master()
     visitor.go(CLUSTER_LESSON)
+    visitor.button("Take over")
+    offer = visitor.text(".lab-alive")
     visitor.take_over()
+    loaded = sum(labs["sizes"].get(path.removeprefix("alive/"), 0) for path in {*nginx.downloads()})
+    assert abs(int(re.search(r"Loads (\d+) MB", offer)[1]) - loaded / 1e6) < 0.7
     # On a fresh page, so that the cell does not profit from what the lab has loaded.
     visitor.go(CLUSTER_LESSON)
     visitor.run_cell(visitor.cell_with(".output.stream"))

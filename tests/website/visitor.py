@@ -75,13 +75,15 @@ class Visitor(Reader):
 
     def kill_the_master(self):
         """Do what the first page asks for, and wait until the lab has reacted."""
-        self.press("Kill the master")
-        self.button("Back to")
+        self.take_over("Kill the master")
         self.wait_for_text("redis-1 is killed", ".lab-living .rl-stage")
 
-    def take_over(self):
-        self.press("Take over")
-        self.button("Back to")
+    def take_over(self, label="Take over"):
+        """Start the page's first lab."""
+        self.press(label)
+        # The button is disabled until the lab has started or failed.
+        self.wait("return !document.querySelector('.lab-alive button:disabled')", LAB_SECONDS)
+        assert self.run("return findButton('Back to')"), self._statuses()
 
     def cell_with(self, selector):
         """Return the first cell that contains such an element."""
