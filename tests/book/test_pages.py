@@ -98,7 +98,7 @@ def test_no_page_carries_a_widget_that_needs_a_kernel(soups):
 
 
 def test_plotly_is_in_the_site_once(site):
-    copies = [path for path in site.rglob("*") if "plotly" in path.name]
+    copies = [path for path in site.rglob("*plotly*") if path.parent != site / "licenses"]
     assert [path.relative_to(site).as_posix() for path in copies] == ["assets/plotly.min.js"]
 
 
