@@ -16,6 +16,10 @@
   const PARALLEL_DOWNLOADS = 4;
   const FAILURES_SHOWN = 3;
   const NO_CONNECTION = "no connection";
+  const NO_ROOM = "no room on this device";
+  const MISMATCH = "the server sent a different version";
+  // Holds a version whose download was wasted. It isn't retried on every page, only on request.
+  const WASTED_KEY = `redislab-wasted ${ROOT}`;
 
   // Other sites may get this machine's address one day, so there the worker is installed only on request.
   const ON_THIS_MACHINE = /^(localhost|127\..*|\[::1\])$/.test(location.hostname);
@@ -92,7 +96,7 @@
     const content = await response.blob().catch(disconnected);
     // Some hosts add scripts of their own to pages, so pages cannot be verified.
     const verifiable = entry.sha256 && !name.endsWith(".html");
-    if (verifiable && !(await matches(content, entry))) throw new Error("the server sent a different version");
+    if (verifiable && !(await matches(content, entry))) throw new Error(MISMATCH);
     return content;
   }
 
@@ -114,7 +118,10 @@
         const [name, entry] = next;
         const address = ROOT + encodeURI(name);
         try {
-          if (!(await cache.match(address))) await cache.put(address, new Response(await contentOf(name, entry)));
+          if (!(await cache.match(address))) {
+            if (failures.some(({ reason }) => reason === NO_ROOM)) throw new Error(NO_ROOM);
+            await cache.put(address, new Response(await contentOf(name, entry)));
+          }
         } catch (failure) {
           failures.push({ name, reason: reasonOf(failure) });
         }
@@ -134,7 +141,7 @@
   /** @param {unknown} failure */
   function reasonOf(failure) {
     const { name, message } = /** @type {Error} */ (failure);
-    return name === "QuotaExceededError" ? "no room on this device" : message.replace(/\.$/, "");
+    return name === "QuotaExceededError" ? NO_ROOM : message.replace(/\.$/, "");
   }
 
   /** Run one change to the caches at a time, across tabs. @template T @param {() => Promise<T>} change */
@@ -196,6 +203,8 @@
           const text = `Downloading the book: ${Math.floor(100 * share)}%`;
           if (statusLine.textContent !== text) statusLine.textContent = text; // screen readers repeat each change
         });
+        const wasted = failures.some(({ reason }) => reason === NO_ROOM || reason === MISMATCH);
+        if (wasted) sessionStorage.setItem(WASTED_KEY, manifest.version);
         return describe(failures, manifest);
       });
     } catch (failure) {
@@ -239,9 +248,10 @@
     });
     removeButton.addEventListener("click", () => remove(manifest));
     const due = await showState(manifest);
-    // On this machine the site may be halfway through a build.
     const saveData = /** @type {{connection?: {saveData?: boolean}}} */ (navigator).connection?.saveData;
-    if (due && !saveData && !ON_THIS_MACHINE) await keep(manifest);
+    // On this machine the site may be halfway through a build.
+    const onRequestOnly = saveData || ON_THIS_MACHINE || sessionStorage.getItem(WASTED_KEY) === manifest.version;
+    if (due && !onRequestOnly) await keep(manifest);
   }
 
   document.addEventListener("DOMContentLoaded", () => {

@@ -158,7 +158,7 @@ def test_files_that_fail_are_named_and_a_retry_fetches_only_those(visitor, nginx
     assert COMPLETE not in visitor.text(".lab-keep")
 
 
-def test_a_full_disk_is_reported(visitor, nginx):
+def test_a_full_disk_is_reported_and_ends_the_download(visitor, nginx):
     origin = nginx.address().rpartition("/")[0]
     quota = {"origin": origin, "quotaSize": nginx.manifest()["bytes"] // 2}
     visitor.browser.execute_cdp_cmd("Storage.overrideQuotaForOrigin", quota)
@@ -166,3 +166,8 @@ def test_a_full_disk_is_reported(visitor, nginx):
     visitor.press("Keep the book")
     visitor.wait_for_text("no room on this device", ".lab-keep")
     assert COMPLETE not in visitor.text(".lab-keep")
+    assert nginx.manifest()["files"][-2] not in nginx.downloads()
+
+    visitor.go(HOW_TO_RUN)
+    visitor.button("Keep the book on this device")  # an automatic retry would say "try again"
+    assert "incomplete" in visitor.text(".lab-keep")
