@@ -13,5 +13,9 @@ costs a second instead of ten. `credits.py` generates the credits page and colle
 texts, and `manifest.py` lists the files that a reader needs offline.
 
 `serve.py` serves the site. While lessons run it sends `building.js` along, so the files of the site
-know nothing of it. `node.py` has npm install what a lesson's program for Node.js needs.
+know nothing of it.
+
+`alive.py` builds what runs labs and cells in a browser, from the Python files that `bundle.py`
+collects and the modules that `editor.py` publishes. `install.py` installs the Python packages,
+`node.py` provides Node.js and npm packages, and `jslint.py` checks the JavaScript.
 """

@@ -132,6 +132,9 @@ class Site:
         ):
             for file in _files(folder):
                 files[f"{place}/{file}"] = (folder / file).read_bytes()
+        rules = "redislab/choosing/rules.toml"  # lesson 6.1 links to it, which makes it a download
+        if (root / rules).exists():
+            files[rules] = (root / rules).read_bytes()
         # A service worker is in charge of its own folder, so it has to lie at the top.
         offline = root / "book" / "alive" / "offline.js"
         if offline.exists():

@@ -4,6 +4,7 @@ import re
 from urllib.parse import unquote, urldefrag, urlsplit
 
 import pytest
+import yaml
 from bs4 import BeautifulSoup
 
 from book.tools.lessons import lessons, pages
@@ -109,9 +110,11 @@ def test_every_lesson_shows_something_that_moves_and_something_drawn(soups):
 
 
 def test_every_lesson_can_be_opened_on_binder(soups):
+    repository = yaml.safe_load((ROOT / "_config.yml").read_text(encoding="utf-8"))["repository"]
+    project = urlsplit(repository["url"]).path.strip("/")
     for lesson in lessons(ROOT):
         links = [link.get("href", "") for link in soups[f"{lesson.name}.html"].find_all("a")]
-        wanted = f"/v2/gh/redislab/redislab/main?urlpath=lab/tree/{lesson.name}.ipynb"
+        wanted = f"/v2/gh/{project}/{repository['branch']}?urlpath=lab/tree/{lesson.name}.ipynb"
         assert any(link.endswith(wanted) for link in links), lesson.name
 
 

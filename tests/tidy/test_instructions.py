@@ -64,22 +64,9 @@ def test_nothing_installs_the_project_by_name():
 
 def test_only_the_configuration_names_the_repository():
     address = REPOSITORY["url"].partition("://")[2]
-    # A lesson is also read without a build, so its links have to be written out.
     naming = [
         path
         for path, text in tracked().items()
-        if (address in text or re.search(r"git clone (https:|git@)", text))
-        and not path.endswith(".ipynb")
+        if address in text or re.search(r"git clone (https:|git@)", text)
     ]
     assert naming == ["_config.yml"]
-
-
-def test_links_from_lessons_to_the_project_s_files_match_the_configuration():
-    links = [
-        link
-        for path, text in tracked().items()
-        if path.endswith(".ipynb")
-        for link in re.findall(r"\((https://\S+?)/blob/([^/]+)/([^)#]+)", text)
-        if "/" in link[2] and link[2] in tracked()
-    ]
-    assert [link for link in links if link[:2] != (REPOSITORY["url"], REPOSITORY["branch"])] == []
