@@ -15,7 +15,8 @@ another language.
 `scenarios/` is the room of runs that can be had again: a lab writes down what is done to it, and a
 scenario makes such a lab anew. `registry.py` closes the labs of a cell that is run again.
 
-`clusterplans.py` chooses the slots that a cluster moves.
+`clusterplans.py` chooses the slots that a cluster moves. `refusals.py` marks the exceptions that a
+view shows to its reader as a sentence.
 
 The rest are experiments: `gossip.py` asks `busmodel.py` what the bus of a cluster costs, `bus.py`
 measures it on real servers, `clusterbus.py` on nodes in `sim`. `bigkey.py` moves a large key,

@@ -20,6 +20,7 @@ import redis.asyncio
 from redis.exceptions import AskError, ClusterDownError, MovedError, TryAgainError
 
 from redislab.cluster.slots import key_slot
+from redislab.labs.refusals import refusal
 
 Address = tuple[str, int]
 
@@ -96,7 +97,7 @@ class SlotClient:
                 await self.refresh()
                 where = self._owner(slot)
                 if where is None:
-                    raise ClusterDownError(f"nobody is known to serve slot {slot}")
+                    raise refusal(ClusterDownError(f"nobody is known to serve slot {slot}"))
             try:
                 return await self._ask(where, words, asking=asking), where
             except MovedError as told:  # before AskError, whose kind it is in redis-py
@@ -114,7 +115,8 @@ class SlotClient:
             except (redis.ConnectionError, redis.TimeoutError):
                 await self._forget(where)
                 raise
-        raise redis.RedisError(f"sent on {REDIRECTIONS_MAX} times without an answer")
+        error = redis.RedisError(f"sent on {REDIRECTIONS_MAX} times without an answer")
+        raise refusal(error, "The nodes keep redirecting the client. Let the cluster settle first.")
 
     async def refresh(self) -> None:
         """Read the table anew, from the first node that has one.

@@ -34,6 +34,10 @@ TESTS = ("SET", "GET", "INCR", "LPUSH", "LRANGE_100", "MSET", "PING_MBULK")
 CLIENTS = (1, 2, 5, 10, 20, 50, 100, 200, 500)
 PAYLOADS = (3, 64, 256, 1024, 2048, 8192, 65536)  # bytes
 PIPELINES = (1, 2, 4, 8, 16, 32, 64)
+# With every slider at its end, LRANGE_100 would have 200 GB of replies in flight.
+IN_FLIGHT_BYTES_MAX = 128_000_000
+_VALUES_PER_REQUEST = {"LRANGE_100": LIST_LENGTH, "MSET": 10}
+_WITHOUT_PAYLOAD = frozenset({"INCR", "PING_MBULK"})
 WIDE = "min(100%, 26rem)"
 
 
@@ -319,6 +323,13 @@ class BenchmarkDashboard(View):
     def _start_from_fields(self) -> None:
         names = ("test", "clients", "payload (bytes)", "pipeline")
         test, clients, payload, pipeline = (self.panel[name].value for name in names)
+        in_flight = clients * pipeline * payload * _VALUES_PER_REQUEST.get(test, 1)
+        if test not in _WITHOUT_PAYLOAD and in_flight > IN_FLIGHT_BYTES_MAX:
+            reason = (
+                f"This load would keep {in_flight / 1e6:,.0f} MB in flight, and the limit here is"
+                f" {IN_FLIGHT_BYTES_MAX / 1e6:,.0f} MB. Lower the clients, payload or pipeline."
+            )
+            raise refusal(ValueError(reason))
         self.start(test, clients=clients, payload=payload, pipeline=pipeline)
 
     def _follow(self) -> None:

@@ -325,7 +325,13 @@ def client_talk(client: Any) -> Talk:
                 connection.disconnect()
                 return reply
             reply += part
-            complete += len(parser.feed(part))
+            try:
+                complete += len(parser.feed(part))
+            except ValueError as error:
+                connection.disconnect()
+                reason = "The server sent bytes that are not a reply, as it does after SYNC."
+                refusal(error, f"{reason} The next command opens a new connection.")
+                raise
         return reply
 
     return talk

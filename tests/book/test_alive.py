@@ -14,6 +14,7 @@ pytestmark = [pytest.mark.site, pytest.mark.browser, pytest.mark.xdist_group("si
 
 FIRST, LESSON = "book/welcome.html", "notebooks/03-sentinel/automatic-failover.html"
 REPLICAS = "notebooks/02-replication/read-write-split.html"
+RING = "notebooks/05-sharding/consistent-hashing.html"
 START_SECONDS = 60
 ENTER = "\ue007"
 
@@ -120,6 +121,17 @@ def test_time_runs_on_when_the_master_of_replicas_is_killed(reader, labs):
     press(reader, "kill -9")
     reader.wait(f"return {ANSWER}.startsWith('kill -9: redis-6379 is not running')")
     assert reader.complaints() == []
+
+
+def test_a_number_field_answers_in_a_sentence_and_returns_to_its_value(reader, labs):
+    reader.open(RING)
+    take_over(reader)
+    field = reader.run("return document.querySelector('.lab-controls [type=number]')")
+    reader.run("arguments[0].value = 1.5; arguments[0].dispatchEvent(new Event('change'))", field)
+    assert reader.wait(f"return {ANSWER}") == 'The field "weight" takes a whole number.'
+    assert field.get_property("value") == "1"
+    press(reader, "add")
+    assert reader.run(f"return {ANSWER}") == ""
 
 
 ANSWER = "document.querySelector('.lab-complaint').textContent"

@@ -9,7 +9,7 @@ import pytest
 import redislab
 from redislab import ReplicationLab, SingleLab
 from redislab.attached.views import _Calm
-from redislab.views import labview
+from redislab.views import BenchmarkDashboard, WireView, labview
 from redislab.views.display import View
 from redislab.views.labview import LabView
 from redislab.views.replication import _ReplicationView
@@ -83,6 +83,25 @@ def test_writes_wait_for_a_killed_master_while_time_passes():
         monkey.check_clock()
         assert monkey.view.panel.complaint == ("", "")
         assert lab.client().dbsize() > 0
+
+
+def test_the_dashboard_refuses_a_load_that_would_fill_the_memory():
+    with SingleLab() as lab:
+        monkey = Monkey(BenchmarkDashboard.of(lab, seconds=0.001), seed=0)
+        monkey.send(type="set", control="test", value="LRANGE_100")
+        monkey.send(type="set", control="payload (bytes)", value=65536)
+        monkey.press("Start")
+    assert "would keep 328 MB in flight" in monkey.view.panel.complaint[1]
+    assert monkey.view.runs.totals == ()
+
+
+def test_a_conversation_recovers_from_a_replication_stream():
+    with SingleLab() as lab:
+        monkey = Monkey(WireView(lab), seed=0)
+        for command in ("SYNC", *["PING"] * 6):
+            monkey.send(type="command", command=command)
+        assert any("not a reply" in text for text in monkey.said)
+        assert monkey.view.say("PING") == b"+PONG\r\n"
 
 
 def test_a_bug_behind_a_button_is_detected(monkeypatch):
