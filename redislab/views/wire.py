@@ -299,6 +299,9 @@ class Conversation:
         self.recorder.add(Frame(round(self._now(), 6), state))
 
 
+_RECONNECTS = "The next command opens a new connection."
+
+
 def client_talk(client: Any) -> Talk:
     """Speak raw bytes over a connection of a redis-py client, in any world.
 
@@ -311,6 +314,14 @@ def client_talk(client: Any) -> Talk:
 
     def talk(data: bytes) -> bytes:
         connection.connect()
+        try:
+            return exchange(data)
+        except ConnectionError as error:
+            connection.disconnect()  # or every later command would fail on it as well
+            refusal(error, f"The server closed the connection. {_RECONNECTS}")
+            raise
+
+    def exchange(data: bytes) -> bytes:
         peer = connection._sock
         peer.settimeout(TALK_TIMEOUT)
         peer.sendall(data)
@@ -330,7 +341,7 @@ def client_talk(client: Any) -> Talk:
             except ValueError as error:
                 connection.disconnect()
                 reason = "The server sent bytes that are not a reply, as it does after SYNC."
-                refusal(error, f"{reason} The next command opens a new connection.")
+                refusal(error, f"{reason} {_RECONNECTS}")
                 raise
         return reply
 

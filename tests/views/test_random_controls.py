@@ -95,12 +95,19 @@ def test_the_dashboard_refuses_a_load_that_would_fill_the_memory():
     assert monkey.view.runs.totals == ()
 
 
-def test_a_conversation_recovers_from_a_replication_stream():
+@pytest.mark.parametrize(
+    ("commands", "answer"),
+    [
+        (["SYNC", "PING"], "closed the connection"),
+        (["CLIENT PAUSE 9000", "INFO", "A", "HELLO 3", "B", "B", "SYNC"], "not a reply"),
+    ],
+)
+def test_a_conversation_recovers_from_a_replication_stream(commands, answer):
     with SingleLab() as lab:
         monkey = Monkey(WireView(lab), seed=0)
-        for command in ("SYNC", *["PING"] * 6):
+        for command in commands:
             monkey.send(type="command", command=command)
-        assert any("not a reply" in text for text in monkey.said)
+        assert answer in monkey.said[-1]
         assert monkey.view.say("PING") == b"+PONG\r\n"
 
 
