@@ -19,7 +19,6 @@ Nothing here needs a browser, and the tests run it with CPython as well.
 from __future__ import annotations
 
 import json
-import traceback
 from collections.abc import Awaitable, Callable
 from typing import TYPE_CHECKING, Any
 
@@ -81,7 +80,6 @@ async def _finish(message: Message, answer: Awaitable[None]) -> None:
 def _fail(message: Message, failure: Exception) -> None:
     from redislab.views.errors import describe
 
-    traceback.print_exception(failure)  # to the browser's console, for a bug report
     say(
         type="failed",
         view=message.get("view"),
