@@ -132,6 +132,7 @@ def test_a_number_field_answers_in_a_sentence_and_returns_to_its_value(reader, l
     assert field.get_property("value") == "1"
     press(reader, "add")
     assert reader.run(f"return {ANSWER}") == ""
+    assert reader.complaints() == []
 
 
 ANSWER = "document.querySelector('.lab-complaint').textContent"
