@@ -5,6 +5,7 @@ This is the only module of the worker's Python side that needs a browser.
 
 from __future__ import annotations
 
+import builtins
 import gzip
 import importlib
 import io
@@ -40,9 +41,14 @@ def set_up(folder: str, charts: dict[str, Any], report: Callable[[str], None]) -
     sys.meta_path.insert(0, _OnDemand(charts["address"], charts["modules"], report))
     # Pyodide always reports one processor, but a lesson that asks means the reader's machine.
     os.cpu_count = lambda: int(importlib.import_module("js").navigator.hardwareConcurrency)
+    builtins.input = _no_input
     # Emscripten would open a WebSocket to whatever address the code names.
     for method in ("connect", "connect_ex", "bind", "sendto"):
         setattr(socket.socket, method, _refuse)
+
+
+def _no_input(_prompt: object = "", /) -> NoReturn:
+    raise EOFError("a cell on this page cannot ask for input; put the value into the code")
 
 
 def _refuse(*_: object) -> NoReturn:

@@ -87,14 +87,14 @@ export async function run(cell, say) {
     if (isStopped) return null;
     const { restart, before } = plan(cell, required, history);
     if (restart) {
-      forget();
+      history.clear();
       send({ do: "restart" });
     }
     const queue = [...before, cell];
     for (const [at, one] of queue.entries()) {
       const words = queue.length > 1 ? `Running cell ${at + 1} of ${queue.length}` : "Running";
       say(words, at / queue.length);
-      const outcome = await runOne(one, () => say(words));
+      const outcome = await runOne(one, one === cell, () => say(words));
       if (isStopped) return null;
       if (outcome === "failed") return one;
     }
@@ -113,9 +113,10 @@ async function prerequisites(cell) {
   return needs.cells?.map((at) => candidates[at]) ?? candidates;
 }
 
-async function runOne(cell, resumed) {
+async function runOne(cell, isTarget, resumed) {
   const { code, output } = cell;
-  output.begin(code);
+  // A lab that the reader has taken over is their work, and running some cell below it must not replace it.
+  output.begin(code, { quietly: !isTarget && output.isTakenOver });
   const outcome = cell.needsMachine && code === cell.original ? "needs-machine" : await execute(cell, resumed);
   if (outcome === "ok") output.accept();
   else output.reject();

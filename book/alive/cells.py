@@ -63,10 +63,7 @@ class Cells:
         self.restart()
 
     def restart(self) -> None:
-        """Forget all variables and views. Labs close when nothing refers to them any more."""
-        for view in chain.from_iterable(self._views.values()):
-            view.close()
-        self._views.clear()
+        """Forget all variables. A view keeps its lab, and works until its cell replaces it."""
         self.names = {"__name__": "__main__", "display": self.display}
 
     async def run(self, cell: int, source: str, *, parameters: bool = False) -> Outcome:

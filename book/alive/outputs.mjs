@@ -53,6 +53,7 @@ export class OutputArea {
   #current;
   /** @type {Result | null} The run that is under way. */
   #attempt = null;
+  #isQuiet = false;
 
   /**
    * @param {Element} cell
@@ -81,11 +82,18 @@ export class OutputArea {
     return this.#current !== this.#published || Boolean(this.#report.querySelector(".lab-error"));
   }
 
+  /** Whether the reader has taken over one of the book's recordings here. */
+  get isTakenOver() {
+    return this.#current === this.#published && Boolean(this.#area.querySelector(".lab-living"));
+  }
+
   /**
    * Begin a run. The previous output stays until the first new piece arrives.
    * @param {string} code
+   * @param {{quietly: boolean}} options A quiet run displays nothing but an error.
    */
-  begin(code) {
+  begin(code, { quietly }) {
+    this.#isQuiet = quietly;
     this.#report.replaceChildren();
     this.#current.nodes = this.#displayed(); // a recording may have been taken over since
     this.#attempt = { nodes: [], views: [], code };
@@ -99,6 +107,7 @@ export class OutputArea {
       this.showError(piece.title, piece.text);
       return;
     }
+    if (this.#isQuiet) return;
     const last = attempt.nodes.at(-1);
     if (piece.kind === "text" && last?.getAttribute("data-stream") === piece.stream) {
       last.querySelector("pre")?.append(piece.text);
@@ -113,6 +122,7 @@ export class OutputArea {
 
   /** End a successful run: its output replaces the previous one. */
   accept() {
+    if (this.#isQuiet) this.#attempt = null;
     if (!this.#attempt) return;
     if (!this.#attempt.nodes.length) this.#display([]);
     endViews(this.#current);
@@ -138,7 +148,7 @@ export class OutputArea {
     this.#showPublished();
   }
 
-  /** Python has forgotten this cell. Its live views would be dead, so the book's recordings replace them. */
+  /** Python has ended. The cell's live views are dead, so the book's recordings replace them. */
   release() {
     if (this.#current.views.length) this.#showPublished();
   }

@@ -7,6 +7,9 @@ let worker = null;
 const views = new Map(); // name -> what hears the messages for that view
 const waiting = new Set(); // called with how much is loaded, and with what has gone wrong
 let names = 0;
+// While a cell runs, Python hears nothing else. Then this holds the panels that have told their reader so.
+let delayed = null;
+const DELAYED = "A cell is running. The lab will do this when the cell has finished.";
 
 /** Say where the files are; `found` is what alive.json has. */
 export function begin(found, address) {
@@ -27,6 +30,7 @@ export function prepare({ small = false } = {}) {
 /** Send a request to Python; the function hears every message that names the same view. */
 export function ask(request, heard) {
   if (heard) views.set(request.view, heard);
+  if (request.do === "run") delayed = new Set();
   prepare().postMessage(JSON.stringify(request));
 }
 
@@ -36,6 +40,10 @@ export function stop(text) {
 }
 
 function hear(message) {
+  if (message.type === "done" || (message.type === "failed" && (message.view ?? "cells") === "cells")) {
+    for (const panel of delayed ?? []) panel.fail("");
+    delayed = null;
+  }
   if (message.view) {
     views.get(message.view)?.(message);
     return;
@@ -123,7 +131,10 @@ async function live(element, view, { recording, controls }, { focus = true } = {
   let running = true;
   const tell = (command) => {
     if (!running) return;
-    if (command.type !== "step") panel.fail("");
+    if (command.type !== "step" && command.type !== "hello") {
+      panel.fail(delayed ? DELAYED : "");
+      delayed?.add(panel);
+    }
     ask({ do: "tell", view, message: command });
   };
   const { default: widget } = await import(new URL("../_static/redislab/redislab-view.js", base).href);

@@ -80,6 +80,7 @@ def test_a_failing_cell_keeps_the_recording_or_the_live_view(page, reader):
     assert not page.run_cell(cell)["report"]
     assert (count(page, cell, recording), count(page, cell, live)) == (0, 1)
 
+    page.run_cell(cell + 1)  # so that the next run starts from the top
     page.edit(cell, failing)
     assert "ZeroDivisionError" in page.run_cell(cell)["error"]
     clock = "cells[arguments[0]].querySelector('.lab-living .rl-clock').textContent"
@@ -96,6 +97,27 @@ def test_a_failing_cell_keeps_the_recording_or_the_live_view(page, reader):
     assert (reset["code"], reset["report"], reset["stale"]) == (code, "", "")
     assert (count(page, cell, recording), count(page, cell, live)) == (1, 0)
     assert reader.complaints() == []
+
+
+def test_a_lab_that_was_taken_over_outlasts_the_cells_below_and_says_when_it_waits(page):
+    viewing = page.find(".view()")
+    page.wait("return cells[arguments[0]].querySelector('.lab-alive button')", viewing).send_keys(
+        Keys.ENTER
+    )
+    lab = page.wait("return document.querySelector('[hidden] + .lab-living')")
+    cell = page.find(ASKS)
+    page.edit(cell, "print('waiting')\nwhile True: pass")
+    page.press(cell, "Run")
+    page.wait("return cells[arguments[0]].querySelector('[data-stream]')", cell)
+    assert lab.is_displayed()
+    page.run("arguments[0].querySelector('.lab-controls button').click()", lab)
+    said = page.run("return arguments[0].querySelector('.lab-complaint').textContent", lab)
+    assert said.startswith("A cell is running.")
+
+
+def test_input_is_refused_with_a_reason(page):
+    page.edit(cell := page.first_answer(), "input('name?')")
+    assert "cannot ask for input" in page.run_cell(cell)["error"]
 
 
 def test_the_books_cells_print_the_same_in_any_order(page):
