@@ -311,12 +311,14 @@ class BenchmarkDashboard(View):
 
     def rows(self) -> list[list[Control]]:
         """Test, clients, payload, pipeline; start, stop, and how far the run has come."""
+        stop = self.button("Stop", self.stop)
+        stop.label = "Stop the load"  # on a page, a cell's own button says "Stop"
         return [
             [Control("choice", "test", options=TESTS)],
             [Control("slider", "clients", options=CLIENTS, value=50, width=WIDE)],
             [Control("slider", "payload (bytes)", options=PAYLOADS, value=3, width=WIDE)],
             [Control("slider", "pipeline", options=PIPELINES, value=1, width=WIDE)],
-            [self.button("Start", self._start_from_fields), self.button("Stop", self.stop)],
+            [self.button("Start", self._start_from_fields), stop],
             [Control("progress", "progress", value=0.0, most=self._seconds, width=WIDE)],
         ]
 

@@ -422,7 +422,7 @@ def test_the_dashboard_of_lesson_2_starts_and_stops_and_an_interrupt_leaves_noth
     assert len(jupyterlab.processes("redislab.benchmark.worker")) >= 1
     workbench.button(board, "Start").click()
     workbench.says(board, ".jp-OutputArea-output", "stop it first")
-    workbench.button(board, "Stop").click()
+    workbench.button(board, "Stop the load").click()
     until(lambda: not jupyterlab.processes("redislab.benchmark.worker"))
     frames = "len(dashboard.recording.frames)"
     assert int(workbench.python(frames)) < 30 * 4
