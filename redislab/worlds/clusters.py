@@ -17,7 +17,7 @@ import asyncio
 import time
 from collections.abc import Mapping
 from random import Random
-from types import FunctionType, SimpleNamespace
+from types import FunctionType, MethodType, SimpleNamespace
 from typing import Any
 
 import redis
@@ -76,7 +76,9 @@ def async_cluster_client(
 ) -> Any:
     """The same for asyncio, whose client has no argument for the class."""
     random = Random(f"cluster client/{seed}")
-    client = _with_modules(redis.asyncio.RedisCluster, random=random)(host, port, **options)
+    client = redis.asyncio.RedisCluster(host, port, **options)
+    for name, method in _methods_seeing(type(client), random=random).items():
+        setattr(client, name, MethodType(method, client))  # callers get the stock class
     client.connection_kwargs["connection_class"] = connection
     for node in client.nodes_manager.startup_nodes.values():
         node.connection_class = connection
@@ -104,12 +106,16 @@ def _clock(driver: Driver) -> SimpleNamespace:
 
 def _with_modules(base: type, **modules: object) -> Any:
     """A subclass whose methods use these stand-ins in place of the modules of the same names."""
-    methods = {
+    return type(base.__name__, (base,), {"__slots__": (), **_methods_seeing(base, **modules)})
+
+
+def _methods_seeing(base: type, **modules: object) -> dict[str, Any]:
+    """Copies of the methods of a class that use any of these modules, by name."""
+    return {
         name: _seeing(method, **modules)
         for name, method in vars(base).items()
         if isinstance(method, FunctionType) and modules.keys() & method.__code__.co_names
     }
-    return type(base.__name__, (base,), {"__slots__": (), **methods})
 
 
 def _adapt_manager(manager: Any, clock: SimpleNamespace, random: Random) -> None:
