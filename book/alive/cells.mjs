@@ -161,7 +161,7 @@ export function stop() {
 
 // ---- changing --------------------------------------------------------------------------------
 
-/** Put an editor into an element. changed(code) is told of each change; runs() is what Ctrl+Enter does. */
+/** Put an editor into an element. changed(code) is called on each change; runs() is what Ctrl+Enter does. */
 export async function change(cell, place, changed, runs) {
   labs.prepare({ small: lesson.small }); // it loads while the reader types
   editor ??= import(new URL(about.editor, base).href);

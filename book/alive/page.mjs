@@ -7,7 +7,7 @@ let worker = null;
 const views = new Map(); // name -> what hears the messages for that view
 const waiting = new Set(); // called with how much is loaded, and with what has gone wrong
 let names = 0;
-// While a cell runs, Python hears nothing else. Then this holds the panels that have told their reader so.
+// While a cell runs, Python hears nothing else. Then this holds the panels that display DELAYED.
 let delayed = null;
 const DELAYED = "A cell is running. The lab will do this when the cell has finished.";
 
