@@ -33,7 +33,7 @@ Wanted = tuple[str, str, float]  # the kind of a recording, its scenario as JSON
 
 REQUESTS: dict[str, Callable[[Message], Answer]] = {}
 REHEARSED = frozenset({"hello", "press", "set", "step", "pick"})
-"""The commands that `prepare` tries on the first page's lab, so that their imports are there."""
+"""Commands to the first lab that only do what `prepare` has done, so their imports are there."""
 REHEARSAL_SECONDS = 4.0
 """How much time passes after each of them: enough for a failover."""
 
