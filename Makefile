@@ -142,5 +142,5 @@ $(VENV)/.server: $(PY) pyproject.toml constraints.txt
 	@touch $@
 
 clean: ## take away .venv, _build and every cache
-	@rm -rf $(VENV) _build lint/node_modules .mypy_cache .pytest_cache .ruff_cache
+	@rm -rf $(VENV) _build lint/node_modules .hypothesis .mypy_cache .pytest_cache .ruff_cache
 	@find . -name __pycache__ -type d -prune -exec rm -rf {} +

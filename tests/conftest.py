@@ -17,6 +17,7 @@ import zlib
 from collections.abc import Iterator
 
 import pytest
+from hypothesis import HealthCheck, settings
 
 from tests.patience import PATIENCE
 
@@ -24,6 +25,13 @@ BROWSERS = {"browser", "chromium"}
 """Fixtures that a session has once: to start a browser costs as much as ten pages."""
 
 pytest_plugins = ["tests.again", "tests.times", "tests.turns"]
+
+# Property-based tests draw the same examples on every run, and a slow machine doesn't fail them.
+# `--hypothesis-profile=thorough` draws many new ones instead.
+UNTIMED = settings(deadline=None, database=None, suppress_health_check=[HealthCheck.too_slow])
+settings.register_profile("seeded", UNTIMED, derandomize=True)
+settings.register_profile("thorough", UNTIMED, derandomize=False, max_examples=5000)
+settings.load_profile("seeded")
 
 
 def pytest_configure(config: pytest.Config) -> None:
