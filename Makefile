@@ -82,13 +82,16 @@ test-website: venv-test ## visit the website in Chromium: every lesson, behind n
 	@$(WITH_NODE) $(PY) -m pytest -q -n 2 --dist load --maxschedchunk 1 \
 		--again $(if $(TIMES),--times _build/times-website.tsv) tests/website
 
+# This takes hours, so a stage that fails doesn't stop the later ones. The summary comes last.
+STAGES := notebooks "test TURN=" test-website servers "chaos LAB=sentinel" "chaos LAB=cluster" "chaos LAB=stack"
 test-all: ## all that takes turns, the website, notebooks in full in every world, every server, long chaos
-	@$(MAKE) --no-print-directory notebooks
-	@$(MAKE) --no-print-directory test TURN=
-	@$(MAKE) --no-print-directory test-website
-	@$(MAKE) --no-print-directory servers
-	@$(MAKE) --no-print-directory chaos
-	@$(MAKE) --no-print-directory chaos LAB=cluster
+	@summary=""; status=0; \
+	for stage in $(STAGES); do \
+		echo "== make $$stage"; began=$$(date +%s); \
+		if $(MAKE) --no-print-directory $$stage; then result=passed; else result=FAILED; status=1; fi; \
+		summary="$$summary$$result  make $$stage  ($$(( ($$(date +%s) - began + 30) / 60 )) min)\n"; \
+	done; \
+	printf "\n%b" "$$summary"; exit $$status
 
 lint: venv-test ## ruff and mypy for Python, ESLint and tsc for JavaScript
 	@echo "Checking the code"

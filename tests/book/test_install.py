@@ -151,3 +151,16 @@ def test_the_website_tests_have_a_target_of_their_own():
             r"pytest .*\\\n.* tests/website\n", dry_run(target, "PYTHON=python3")
         )
         assert "--turn" not in command
+
+
+@needs_make
+def test_test_all_runs_the_stages_after_a_failed_one_and_still_fails():
+    stages = "STAGES=no-such-target help"
+    done = subprocess.run(
+        ["make", "test-all", stages], cwd=ROOT, capture_output=True, text=True, check=False
+    )
+    assert re.findall(r"^(\w+)  make (\S+)", done.stdout, re.MULTILINE) == [
+        ("FAILED", "no-such-target"),
+        ("passed", "help"),
+    ]
+    assert done.returncode != 0
