@@ -172,13 +172,13 @@ def _secure(sock: socket.socket, tls: Tls) -> socket.socket:
 
 
 def tls_context(tls: Tls) -> ssl.SSLContext:
-    """What the TLS options ask for. As in Redis, host names are not checked, certificates are.
+    """What the TLS options ask for. As in Redis, host names are not checked by default.
 
     Raises:
         OSError: a file cannot be read, or a cipher is unknown.
     """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.check_hostname = False
+    context.check_hostname = tls.check_hostname and not tls.insecure
     if tls.insecure:
         context.verify_mode = ssl.CERT_NONE
     elif tls.cacert or tls.cacertdir:
@@ -186,7 +186,9 @@ def tls_context(tls: Tls) -> ssl.SSLContext:
     else:
         context.load_default_certs()
     if tls.cert:
-        context.load_cert_chain(tls.cert, tls.key)
+        context.load_cert_chain(tls.cert, tls.key, tls.key_password)
+    if tls.min_version is not None:
+        context.minimum_version = ssl.TLSVersion(tls.min_version)
     if tls.ciphers:
         context.set_ciphers(tls.ciphers)
     return context

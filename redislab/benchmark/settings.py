@@ -29,7 +29,13 @@ class ReplyError(BenchmarkError):
 
 @dataclass(frozen=True)
 class Tls:
-    """How to secure connections; the fields are redis-benchmark's options of the same names."""
+    """How to secure connections. Most fields are redis-benchmark's options of the same names.
+
+    Attributes:
+        check_hostname: Requires a certificate for the name in `sni`. redis-benchmark never does.
+        key_password: Decrypts `key`.
+        min_version: The oldest protocol to accept, as a value of `ssl.TLSVersion`.
+    """
 
     sni: str | None = None
     cacert: str | None = None
@@ -39,6 +45,9 @@ class Tls:
     key: str | None = None
     ciphers: str | None = None
     ciphersuites: str | None = None
+    check_hostname: bool = False
+    key_password: str | None = field(default=None, repr=False)
+    min_version: int | None = None
 
 
 @dataclass(frozen=True)
