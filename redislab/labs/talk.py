@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 from collections.abc import Sequence
+from functools import singledispatch
 from typing import Any
 
 from redislab.wire.clitext import format_reply
@@ -96,6 +97,12 @@ class Talk:
                 return replies[0]
 
 
+@singledispatch
+def talk_to(_lab: object, node: NodeHandle) -> Talk:
+    """A connection to a lab's node. Labs whose nodes need a login or TLS register their own."""
+    return Talk(node)
+
+
 async def answer_once(node: NodeHandle, password: str | None, command: str) -> str:
     """What redis-cli prints for one command line, on a connection of its own.
 
@@ -112,7 +119,18 @@ async def exchange(
     node: NodeHandle, data: bytes, wait_s: float, silence_s: float = SILENCE_S
 ) -> bytes:
     """Send bytes on a new connection; return what comes until silence or the end."""
-    reader, writer = await asyncio.open_connection(node.host, node.port)
+    streams = await asyncio.open_connection(node.host, node.port)
+    return await exchange_over(*streams, data, wait_s, silence_s)
+
+
+async def exchange_over(
+    reader: asyncio.StreamReader,
+    writer: asyncio.StreamWriter,
+    data: bytes,
+    wait_s: float,
+    silence_s: float,
+) -> bytes:
+    """Like `exchange`, on a connection that is already open. Closes it."""
     try:
         writer.write(data)
         received = b""

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from redislab.labs.base import Lab
-from redislab.labs.talk import Talk
+from redislab.labs.talk import talk_to
 
 
 class NoLabError(LookupError):
@@ -32,7 +32,7 @@ def find_lab(namespace: Mapping[str, object]) -> Lab:
 
 def one_command(lab: Lab, command: str) -> str:
     """Send a command to the lab's first node, and return what redis-cli prints."""
-    talk = Talk(lab.find())
+    talk = talk_to(lab, lab.find())
     try:
         return lab.run(talk.answer(command))
     finally:
@@ -45,7 +45,7 @@ def session(lab: Lab, node: str, commands: str) -> Iterator[str]:
     Lines that are empty or begin with # are left out. Without a name it is the lab's first node.
     """
     handle = lab.find(node or None)
-    talk = Talk(handle)
+    talk = talk_to(lab, handle)
     for command in commands.splitlines():
         if command.strip() and not command.lstrip().startswith("#"):
             prompt = f"{handle.host}:{handle.port}> {command.strip()}"
