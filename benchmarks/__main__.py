@@ -13,6 +13,7 @@ from pathlib import Path
 
 from benchmarks.cluster import cluster_rows
 from benchmarks.clusterlab import clusterlab_rows
+from benchmarks.eviction import eviction_rows
 from benchmarks.lessons import lesson_rows
 from benchmarks.page import page_rows
 from benchmarks.persistence import persistence_rows
@@ -27,6 +28,7 @@ from benchmarks.servers import MissingError
 
 ROWS = {
     **SERVER_ROWS,
+    "eviction": eviction_rows,
     "rdb": rdb_rows,
     "persistence": persistence_rows,
     "replication": replication_rows,

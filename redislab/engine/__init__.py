@@ -8,6 +8,9 @@ of commands, from `strings.py` to `streams.py`; `load_commands` imports them all
 fakeredis answers many wrong calls in other words than Redis, and it keeps sets in an order that
 depends on the process.
 
+`sizes.py` and `footprint.py` say what Redis would allocate for a value, `ledger.py` keeps the
+running count of that, and `uses.py` when and how often each key was used.
+
 `snapshot.py` does what a fork does for Redis: it keeps the data of one moment while commands go on
 changing them. It copies the dictionary of values at once, and a changeable value only when a
 command is about to change it. So it works in a notebook's process and in a browser, which cannot

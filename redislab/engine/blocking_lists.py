@@ -70,17 +70,22 @@ def take_or_wait(
     `take(client, key, value)` removes what the client gets and returns the reply. It may run for
     the client later, when it has waited.
     """
+    looks_again = kind is not ListValue  # Redis pops from a sorted set by way of ZPOPMIN
     for key in keys:
         found = c.db.typed(key, kind)
         if found is not None:
+            if looks_again:
+                c.db.count_use(key)
             return take(c, key, found)
     if c.deny_blocking:
         return NULL_ARRAY[c.resp]
 
     def serve(client: Caller, key: bytes) -> bytes | None:
-        value = client.db.lookup(key)
+        value = client.db.peek(key)
         if type(value) is not kind:
             return None
+        if looks_again:
+            client.db.count_use(key)
         changes = client.engine.dirty
         reply = take(client, key, value)
         if take is _take_left or take is _take_right:
@@ -119,7 +124,7 @@ def _wait_to_move(
         return reply
 
     def serve(client: Caller, key: bytes) -> bytes | None:
-        values = client.db.lookup(key)
+        values = client.db.peek(key)
         if type(values) is not ListValue:
             return None
         changes = client.engine.dirty
@@ -130,6 +135,7 @@ def _wait_to_move(
 
     values = c.db.typed(source, ListValue)
     if values is not None:
+        c.db.count_use(source)  # Redis goes on by way of LMOVE
         return move_from(c, values, sent_on)
     if c.deny_blocking:
         return NULL[c.resp]

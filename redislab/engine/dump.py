@@ -92,8 +92,8 @@ def restore(c: Caller, args: list[bytes]) -> Reply:
         db.set_expiry(key, at_ms)
         if not options.absolute:
             c.rewrite(args[0], key, b"%d" % at_ms, *args[3:], b"ABSTTL")
-    c.engine.uses.restore(db, key, options.idle_s, options.frequency)
     db.changed(key, b"restore")
+    c.engine.uses.restore(db, key, options.idle_s, options.frequency)
     return OK
 
 

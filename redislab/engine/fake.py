@@ -19,8 +19,9 @@ from types import ModuleType
 from typing import TYPE_CHECKING, Any, NamedTuple, cast
 
 from redislab.engine.groups import Group
+from redislab.engine.sizes import allocated
 from redislab.engine.stream_ids import GREATEST, LEAST, StreamId
-from redislab.engine.values import EncodingLimits, type_names
+from redislab.engine.values import UNWEIGHED, EncodingLimits, type_names
 
 if TYPE_CHECKING:
     from fakeredis.model._stream import StreamEntryKey, XStream, _StreamNode
@@ -68,11 +69,13 @@ class Stream(XStream):
         gone: the entries that were deleted from nodes that are still there: the master of the node
             to their ids to their fields and values. Redis leaves them where they are and marks
             them, and they go where their node goes, into DUMP and files.
+        weight: the bytes of its nodes (see `values.py`).
     """
 
     def __init__(self) -> None:
         super().__init__()
         self.gone: dict[StreamId, dict[StreamId, list[bytes]]] = {}
+        self.weight = UNWEIGHED
 
 
 type_names[Stream] = b"stream"
@@ -110,23 +113,30 @@ def entries(
 
 def append(stream: Stream, entry: StreamId, words: list[bytes], limits: EncodingLimits) -> None:
     """Add an entry whose id is greater than all before."""
+    last = max(nodes(stream) - 1, 0)
+    stream.weight -= _weight(stream._nodes[last:])
     stream.add(
         words,
         StreamEntryKey(*entry),
         limits.stream_node_max_entries,
         limits.stream_node_max_bytes,
     )
+    stream.weight += _weight(stream._nodes[last:])
 
 
 def delete(stream: Stream, entry: StreamId) -> bool:
     """Delete an entry; tell whether it was there."""
     if entry not in _contents(stream):
         return False
-    _keep(stream, stream._nodes[bisect_right(stream._nodes, entry, key=_master_of) - 1], [entry])
+    node = stream._nodes[bisect_right(stream._nodes, entry, key=_master_of) - 1]
+    _keep(stream, node, [entry])
     count = nodes(stream)
+    stream.weight -= allocated(node.lp_bytes)
     stream._delete_at(bisect_left(ids(stream), entry))
     if nodes(stream) < count:
         _forget(stream)
+    else:
+        stream.weight += allocated(node.lp_bytes)
     return True
 
 
@@ -141,7 +151,10 @@ def trim(
     count = nodes(stream)
     if exactly:
         _keep_trimmed(stream, length, least)
+    head = _trimmable(stream, length, least, limit)
+    stream.weight -= _weight(head)
     removed = stream.trim(length, threshold, approx=not exactly, limit=limit)
+    stream.weight += _weight(head[count - nodes(stream) :])
     if nodes(stream) < count:
         _forget(stream)
     return removed
@@ -150,6 +163,16 @@ def trim(
 def nodes(stream: Stream) -> int:
     """How many nodes hold the entries."""
     return len(stream._nodes)
+
+
+def weigh(stream: Stream) -> int:
+    """Compute the bytes of all nodes."""
+    return _weight(stream._nodes)
+
+
+def last_node_bytes(stream: Stream) -> int:
+    """The bytes of the last node of a stream that has one."""
+    return allocated(stream._nodes[-1].lp_bytes)
 
 
 def first_of_nodes(stream: Stream) -> StreamId:
@@ -258,6 +281,25 @@ def duplicate(stream: Stream) -> Stream:
     copied: dict[bytes, Any] = {name: group.copy() for name, group in groups(stream).items()}
     twin._groups = copied
     return twin
+
+
+def _weight(some: list[_StreamNode]) -> int:
+    return sum([allocated(node.lp_bytes) for node in some])
+
+
+def _trimmable(
+    stream: Stream, length: int | None, least: StreamId | None, limit: int
+) -> list[_StreamNode]:
+    """The first nodes, as far as a trim can reach."""
+    if length is None:
+        reach = bisect_left(stream._nodes, least or LEAST, key=_last_of)
+    else:
+        excess = len(stream) - length
+        if excess <= 0:
+            return []
+        reach = bisect_left(stream._nodes, ids(stream)[excess - 1], key=_last_of)
+    # Every node has at least one entry, so a limit on entries is also one on nodes.
+    return stream._nodes[: min(reach, limit or reach) + 1]
 
 
 def _keep(stream: Stream, node: _StreamNode, taken: Sequence[StreamId]) -> None:

@@ -12,8 +12,9 @@ from redislab.engine.arguments import parse_int
 from redislab.engine.choice import parse_count_and_flag
 from redislab.engine.errors import NOT_FLOAT, WOULD_OVERFLOW, CommandError, wrong_arity
 from redislab.engine.scan_index import draw, draw_distinct
+from redislab.engine.sizes import packed_bytes, string_bytes
 from redislab.engine.table import Caller, Reply, command
-from redislab.engine.values import INT64_MAX, INT64_MIN, HashValue
+from redislab.engine.values import INT64_MAX, INT64_MIN, UNWEIGHED, HashValue
 from redislab.wire.resp import (
     EMPTY_ARRAY,
     EMPTY_MAP,
@@ -38,18 +39,22 @@ def hset(c: Caller, args: list[bytes]) -> Reply:
         _, key, field, value = args
         db = c.db
         fields = db.hash_for_write(key)
-        new = field not in fields
+        before = fields.get(field)
         fields[field] = value
-        if fields.packed:
+        if fields.packed:  # `put` and `fit`, without the calls
             limits = c.engine.limits
             longest = limits.hash_max_listpack_value
-            fields.packed = (
-                len(fields) <= limits.hash_max_listpack_entries
-                and len(field) <= longest
-                and len(value) <= longest
-            )
+            if (
+                len(fields) > limits.hash_max_listpack_entries
+                or len(field) > longest
+                or len(value) > longest
+            ):
+                fields.packed, fields.weight = False, UNWEIGHED
+        if before != value and fields.weight >= 0:
+            size = packed_bytes if fields.packed else string_bytes
+            fields.weight += size(value) + (size(field) if before is None else -size(before))
         db.changed(key, b"hset")
-        return ONE if new else ZERO
+        return ONE if before is None else ZERO
     return integer(_set_fields(c, args, "hset"))
 
 
@@ -65,7 +70,12 @@ def _set_fields(c: Caller, args: list[bytes], name: str) -> int:
         raise wrong_arity(name)
     fields = c.db.hash_for_write(args[1])
     before = len(fields)
-    fields.update(zip(args[2::2], args[3::2], strict=True))
+    pairs = zip(args[2::2], args[3::2], strict=True)
+    if fields.weight < 0:
+        fields.update(pairs)
+    else:
+        for field, value in pairs:
+            fields.put(field, value)
     fields.fit(c.engine.limits, *args[2:])
     c.db.changed(args[1], b"hset", (len(args) - 2) // 2)
     return len(fields) - before
@@ -119,7 +129,7 @@ def _put(
     c: Caller, key: bytes, fields: HashValue, field: bytes, value: bytes, event: bytes
 ) -> None:
     """Set one field and report it."""
-    fields[field] = value
+    fields.put(field, value)
     fields.fit(c.engine.limits, field, value)
     c.db.changed(key, event)
 
@@ -130,7 +140,7 @@ def hdel(c: Caller, args: list[bytes]) -> Reply:
     fields = c.db.typed(args[1], HashValue)
     if fields is None:
         return ZERO
-    deleted = sum(fields.pop(field, None) is not None for field in args[2:])
+    deleted = sum(map(fields.discard, args[2:]))
     if deleted:
         c.db.changed(args[1], b"hdel", deleted)
         c.db.remove_if_empty(args[1])

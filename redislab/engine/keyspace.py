@@ -3,7 +3,8 @@
 `Keyspace` is Redis' `redisDb` (`src/server.h`, `src/db.c`): a dictionary of values and a second one
 of expiry times. Commands read through `lookup...` so that a key whose time has come is gone for
 them, and report every change through `changed`, which is where WATCH, keyspace events, client-side
-caching and the count of unsaved changes are told.
+caching and the count of unsaved changes are told. Both note the key for the running count of memory
+(`ledger.py`); code that changes a key without them has to note it in `unsettled` itself.
 
 `Engine` holds the databases of one node together with what their commands need from outside: the
 node's clock and its random source. Nothing here reads a clock or draws a number of its own.
@@ -17,6 +18,7 @@ from typing import Any, Protocol, TypeVar
 
 from redislab.engine.errors import wrong_type
 from redislab.engine.expires import Expires
+from redislab.engine.ledger import Ledger
 from redislab.engine.uses import Uses
 from redislab.engine.values import (
     EncodingLimits,
@@ -47,11 +49,12 @@ class Engine:
     def __init__(self, databases: int, now_ms: Callable[[], int], random: Random) -> None:
         self.now_ms = now_ms
         self.random = random
+        self.lru_clock = 0  # milliseconds since the epoch, as of the last `Uses.tick`
         self.limits = EncodingLimits()
         # Directives of redis.conf that data commands look at.
         self.proto_max_bulk_len = 512 * 1024 * 1024
         self.maxmemory = 0
-        self.maxmemory_policy = "noeviction"
+        self._maxmemory_policy = "noeviction"
         # Compresses the strings in RDB files and in what DUMP answers, as LZF does.
         self.compress: Compress | None = None
         # Counted since the last save; a command that changes nothing leaves it alone, which is how
@@ -89,6 +92,8 @@ class Engine:
         self.on_expired: Callable[[Keyspace, bytes], None] | None = None
         # Told of a key that was looked for to be read, and is not there (keymiss).
         self.on_missed: Callable[[Keyspace, bytes], None] | None = None
+        # Called before a database is cleared.
+        self.before_clear: Callable[[], object] | None = None
         # Told when all keys of a database, or of all of them, are deleted at once.
         self.on_flushed: Callable[[], None] | None = None
         # Told after that when FLUSHALL has done so.
@@ -97,6 +102,16 @@ class Engine:
         self.ready: dict[tuple[int, bytes], None] = {}
         self.databases = [Keyspace(self, index) for index in range(databases)]
         self.uses = Uses(self)
+
+    @property
+    def maxmemory_policy(self) -> str:
+        """The eviction policy, which decides what is kept of the uses of keys."""
+        return self._maxmemory_policy
+
+    @maxmemory_policy.setter
+    def maxmemory_policy(self, policy: str) -> None:
+        self._maxmemory_policy = policy
+        self.uses.switch(counting=policy.endswith("lfu"))
 
     @property
     def must_obey(self) -> bool:
@@ -143,11 +158,14 @@ class Keyspace:
         "accessed",
         "average_ttl_ms",
         "awaited",
+        "counting",
         "engine",
         "expires",
         "index",
+        "ledger",
         "snapshots",
         "to_sample",
+        "unsettled",
         "values",
     )
 
@@ -159,8 +177,12 @@ class Keyspace:
         # Keys with an expiry that the active expire cycle has yet to look at in this round.
         self.to_sample: list[bytes] = []
         self.average_ttl_ms = 0
-        # The last uses of each key (`uses.py`), while they are remembered.
-        self.accessed: dict[bytes, int] | None = None
+        # The uses of each key (`uses.py`), and a copy of `Uses.counting` for the quick paths.
+        self.accessed: dict[bytes, int] = {}
+        self.counting = False
+        # Keys that may have changed since the ledger measured them, with the time of that use.
+        self.unsettled: dict[bytes, int] = {}
+        self.ledger = Ledger()
         # How many clients are blocked on each key.
         self.awaited: dict[bytes, int] = {}
         # The snapshots that are being written of these values, or None.
@@ -171,20 +193,31 @@ class Keyspace:
 
     # -- reading -------------------------------------------------------------------------------
 
-    def lookup(self, key: bytes) -> Any:
-        """The value of a key, or None. Use it to write, or where no statistics are kept."""
-        if key in self.expires and self.expire_if_due(key, to_write=True):
-            return None
-        return self._used(key)
+    def lookup(self, key: bytes, to_write: bool = True) -> Any:
+        """The value of a key, or None. Use it to write, or where no statistics are kept.
 
-    def _used(self, key: bytes) -> Any:
+        It counts as one use of the key, so a command calls it as often as Redis looks the key up.
+        """
+        if key in self.expires and self.expire_if_due(key, to_write=to_write):
+            return None
         value = self.values.get(key)
-        if self.accessed is not None and value is not None:
-            self.accessed[key] = self.engine.uses.used(self.accessed.get(key))
-        if self.snapshots is not None and type(value) is not bytes:
-            for snapshot in self.snapshots:
-                snapshot.preserve(key, value)
+        if value is None:
+            return None
+        if self.counting:
+            self.engine.uses.count(self, key)
+        if type(value) is not bytes:  # the caller may change it in place
+            self.unsettled[key] = self.engine.lru_clock
+            if self.snapshots is not None:
+                for snapshot in self.snapshots:
+                    snapshot.preserve(key, value)
+        elif not self.counting:
+            self.accessed[key] = self.engine.lru_clock
         return value
+
+    def count_use(self, key: bytes) -> None:
+        """Count one more use of a key that was just looked up, where Redis looks it up again."""
+        if self.counting:
+            self.engine.uses.count(self, key)
 
     def peek(self, key: bytes) -> Any:
         """The value of a key, or None, without counting as a use of it (LOOKUP_NOTOUCH)."""
@@ -219,8 +252,7 @@ class Keyspace:
 
     def lookup_read(self, key: bytes) -> Any:
         """The value of a key, or None, counted as a hit or a miss in `INFO stats`."""
-        is_gone = key in self.expires and self.expire_if_due(key)
-        value = None if is_gone else self._used(key)
+        value = self.lookup(key, False)
         if value is None:
             self.missed(key)
         else:
@@ -278,8 +310,7 @@ class Keyspace:
         served if it is new. As in Redis they are not where it replaces another value, one of a
         type they cannot use.
         """
-        self.expire_if_due(key, to_write=True)
-        is_new = key not in self.values
+        is_new = self.lookup(key) is None
         self.signal_gone(key)
         self.values[key] = value
         if is_new:
@@ -289,30 +320,38 @@ class Keyspace:
 
     def list_for_write(self, key: bytes) -> ListValue:
         """The list at a key, made if there is none: clients that wait for it will be served."""
-        value = self.typed(key, ListValue)
-        if value is None:
+        value = self.lookup(key)
+        if type(value) is not ListValue:
+            if value is not None:
+                raise wrong_type()
             value = self.values[key] = ListValue()
             self.signal_ready(key)
         return value
 
     def hash_for_write(self, key: bytes) -> HashValue:
         """The hash at a key, made if there is none."""
-        value = self.typed(key, HashValue)
-        if value is None:
+        value = self.lookup(key)
+        if type(value) is not HashValue:
+            if value is not None:
+                raise wrong_type()
             value = self.values[key] = HashValue()
         return value
 
     def set_for_write(self, key: bytes) -> SetValue:
         """The set at a key, made if there is none."""
-        value = self.typed(key, SetValue)
-        if value is None:
+        value = self.lookup(key)
+        if type(value) is not SetValue:
+            if value is not None:
+                raise wrong_type()
             value = self.values[key] = SetValue()
         return value
 
     def sorted_set_for_write(self, key: bytes) -> SortedSetValue:
         """The sorted set at a key, made if there is none: clients waiting for it will be served."""
-        value = self.typed(key, SortedSetValue)
-        if value is None:
+        value = self.lookup(key)
+        if type(value) is not SortedSetValue:
+            if value is not None:
+                raise wrong_type()
             value = self.values[key] = SortedSetValue()
             self.signal_ready(key)
         return value
@@ -320,10 +359,12 @@ class Keyspace:
     def remove(self, key: bytes) -> bool:
         """Delete a key; tell whether it was there. Report with `changed(key, b"del")`."""
         self.expires.pop(key, None)
-        if self.accessed is not None:
-            self.accessed.pop(key, None)
         self.signal_gone(key)
-        return self.values.pop(key, None) is not None
+        if self.values.pop(key, None) is None:
+            return False
+        self.accessed.pop(key, None)
+        self.unsettled[key] = self.engine.lru_clock
+        return True
 
     def remove_if_empty(self, key: bytes) -> None:
         """Delete a key whose collection has lost its last element, and report the `del`."""
@@ -336,6 +377,7 @@ class Keyspace:
         """Report a change: a keyspace event by name, and how many changes it is for `dirty`."""
         engine = self.engine
         engine.dirty += count
+        self.unsettled[key] = engine.lru_clock
         if engine.observers:
             self.tell(key, event)
 
@@ -371,16 +413,19 @@ class Keyspace:
     def clear(self) -> int:
         """Remove every key; return how many there were."""
         count = len(self.values)
+        if count and self.engine.before_clear is not None:
+            self.engine.before_clear()
         if self.engine.observers:
             for key in list(self.values):
-                self.changed(key, REPLACED, 0)
+                self.tell(key, REPLACED)
         for key in self.awaited:
             self.signal_gone(key)
         self.values.clear()
         self.engine.scan_indexes.clear()
         self.expires.clear()
-        if self.accessed is not None:
-            self.accessed.clear()
+        self.accessed.clear()
+        self.unsettled.clear()
+        self.ledger = Ledger()
         self.to_sample.clear()
         self.average_ttl_ms = 0
         return count
@@ -390,7 +435,7 @@ class Keyspace:
         if self.engine.observers:
             for database in (self, other):
                 for key in {**self.values, **other.values}:
-                    database.changed(key, REPLACED, 0)
+                    database.tell(key, REPLACED)
         self.values, other.values = other.values, self.values
         for database in (self, other):
             if isinstance(database.values, ToldValues):
@@ -398,6 +443,8 @@ class Keyspace:
         self.expires, other.expires = other.expires, self.expires
         self.snapshots, other.snapshots = other.snapshots, self.snapshots
         self.accessed, other.accessed = other.accessed, self.accessed
+        self.unsettled, other.unsettled = other.unsettled, self.unsettled
+        self.ledger, other.ledger = other.ledger, self.ledger
         self.to_sample, other.to_sample = other.to_sample, self.to_sample
         self.average_ttl_ms, other.average_ttl_ms = other.average_ttl_ms, self.average_ttl_ms
         for database in (self, other):

@@ -18,8 +18,9 @@ from redislab.engine.errors import (
     wrong_arity,
 )
 from redislab.engine.keyspace import Keyspace
+from redislab.engine.sizes import element_bytes
 from redislab.engine.table import Caller, Reply, command
-from redislab.engine.values import INT64_MAX, INT64_MIN, ListValue
+from redislab.engine.values import INT64_MAX, INT64_MIN, UNWEIGHED, ListValue
 from redislab.wire.resp import (
     EMPTY_ARRAY,
     NULL,
@@ -74,8 +75,10 @@ def rpushx(c: Caller, args: list[bytes]) -> Reply:
 def _push_left(c: Caller, args: list[bytes], values: ListValue) -> bytes:
     if len(args) == 3:
         values.appendleft(args[2])
+        values.weight += element_bytes(args[2])
     else:
         values.extendleft(args[2:])
+        values.weight += sum(map(element_bytes, args[2:]))
     c.db.changed(args[1], b"lpush", len(args) - 2)
     return integer(len(values))
 
@@ -83,8 +86,10 @@ def _push_left(c: Caller, args: list[bytes], values: ListValue) -> bytes:
 def _push_right(c: Caller, args: list[bytes], values: ListValue) -> bytes:
     if len(args) == 3:
         values.append(args[2])
+        values.weight += element_bytes(args[2])
     else:
         values.extend(args[2:])
+        values.weight += sum(map(element_bytes, args[2:]))
     c.db.changed(args[1], b"rpush", len(args) - 2)
     return integer(len(values))
 
@@ -103,6 +108,7 @@ def linsert(c: Caller, args: list[bytes]) -> Reply:
     except ValueError:
         return integer(-1)
     values.insert(place + (where == b"after"), args[4])
+    values.weight += element_bytes(args[4])
     c.db.changed(args[1], b"linsert")
     return integer(len(values))
 
@@ -116,6 +122,7 @@ def lset(c: Caller, args: list[bytes]) -> Reply:
     index = parse_int(args[2])
     if not -len(values) <= index < len(values):
         raise CommandError(OUT_OF_RANGE)
+    values.weight += element_bytes(args[3]) - element_bytes(values[index])
     values[index] = args[3]
     c.db.changed(args[1], b"lset")
     return OK
@@ -134,6 +141,7 @@ def lpop(c: Caller, args: list[bytes]) -> Reply:
     if values is None:
         return NULL[c.resp]
     value = values.popleft()
+    values.weight -= element_bytes(value)
     db.changed(key, b"lpop")
     if not values:
         db.remove_if_empty(key)
@@ -150,6 +158,7 @@ def rpop(c: Caller, args: list[bytes]) -> Reply:
     if values is None:
         return NULL[c.resp]
     value = values.pop()
+    values.weight -= element_bytes(value)
     db.changed(key, b"rpop")
     if not values:
         db.remove_if_empty(key)
@@ -176,6 +185,7 @@ def pop_range(
     count = min(count, len(values))
     take = values.popleft if left else values.pop
     taken = [take() for _ in range(count)]
+    values.weight -= sum(map(element_bytes, taken))
     db.changed(key, b"lpop" if left else b"rpop", count)
     db.remove_if_empty(key)
     return taken
@@ -237,11 +247,12 @@ def ltrim(c: Caller, args: list[bytes]) -> Reply:
         rest = elements(values, start, stop)
         values.clear()
         values.extend(rest)
+        values.weight = UNWEIGHED
     else:
         for _ in range(before - stop):
-            values.pop()
+            values.weight -= element_bytes(values.pop())
         for _ in range(start):
-            values.popleft()
+            values.weight -= element_bytes(values.popleft())
     db.changed(key, b"ltrim", before - kept)
     db.remove_if_empty(key)
     return OK
@@ -260,6 +271,7 @@ def lrem(c: Caller, args: list[bytes]) -> Reply:
     if count < 0:
         values.reverse()
     if removed:
+        values.weight -= removed * element_bytes(args[3])
         c.db.changed(args[1], b"lrem", removed)
         c.db.remove_if_empty(args[1])
     return integer(removed)
@@ -328,6 +340,9 @@ def move(
         target.appendleft(value)
     else:
         target.append(value)
+    size = element_bytes(value)
+    values.weight -= size
+    target.weight += size
     db.changed(destination, b"lpush" if to_left else b"rpush")
     db.changed(source, b"lpop" if from_left else b"rpop", 0)
     db.remove_if_empty(source)

@@ -57,6 +57,7 @@ class RdbLoader:
         on_expired: Callable[[Keyspace, bytes], None] | None = None,
     ) -> None:
         self.engine = engine
+        engine.uses.tick()  # the cron may not be running yet
         self.expired = self.empty_keys = 0
         self.facts: dict[bytes, bytes] = {}
         self.libraries: list[bytes] = []
@@ -156,6 +157,7 @@ class RdbLoader:
             values[key] = value
         else:
             dict.__setitem__(values, key, value)  # nobody is told that it is new
+        database.unsettled[key] = self.engine.lru_clock
         if expires_ms is not None:
             database.set_expiry(key, expires_ms)
         if idle_s is not None or frequency is not None:
@@ -175,6 +177,7 @@ class RdbLoader:
                 if self._on_expired is not None:
                     self._on_expired(database, key)
         dict.update(there, values)  # nobody is told that they are new
+        database.unsettled.update(dict.fromkeys(values, self.engine.lru_clock))
         for key, at_ms in expires.items():
             database.set_expiry(key, at_ms)
         return True

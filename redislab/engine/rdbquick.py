@@ -14,6 +14,7 @@ from typing import Any
 
 from redislab.engine.rdbvalues import decode
 from redislab.engine.values import (
+    UNWEIGHED,
     EncodingLimits,
     HashValue,
     ListValue,
@@ -82,6 +83,7 @@ def _set_of(limits: EncodingLimits, members: list[bytes]) -> SetValue:
     if len(places) != count:
         raise Short(0, 0)
     found = _new_set(SetValue)
+    found.weight = UNWEIGHED
     found.members = members
     found.places = places
     found.integers = count <= limits.set_max_intset_entries and all(map(is_integer, members))
@@ -94,6 +96,7 @@ def _intset(limits: EncodingLimits, data: bytes, at: int) -> tuple[SetValue, int
     if members is None:
         raise Short(at, at)
     found = _new_set(SetValue)
+    found.weight = UNWEIGHED
     found.members = members
     found.places = {member: place for place, member in enumerate(members)}
     found.integers = len(members) <= limits.set_max_intset_entries
@@ -103,6 +106,7 @@ def _intset(limits: EncodingLimits, data: bytes, at: int) -> tuple[SetValue, int
 def _hash(limits: EncodingLimits, data: bytes, at: int) -> tuple[HashValue, int]:
     words, end = _pairs(data, at)
     found = _new_hash(HashValue)
+    found.weight = UNWEIGHED
     found.packed = len(words) >> 1 <= limits.hash_max_listpack_entries
     found.update(zip(words[::2], words[1::2], strict=True))
     if len(found) << 1 != len(words):
@@ -123,7 +127,7 @@ def _sorted_set(limits: EncodingLimits, data: bytes, at: int) -> tuple[SortedSet
     if len(scores) << 1 != len(words) or any(map(isnan, scores.values())):
         raise Short(at, at)
     found = _new_sorted_set(SortedSetValue)  # its order can wait until it is asked for
-    found.packed = True
+    found.packed, found.weight = True, UNWEIGHED
     found.scores = scores
     return found, end
 

@@ -18,6 +18,7 @@ from sortedcontainers import SortedList
 from redislab.engine import fake
 from redislab.engine.groups import Consumer, Counters, Group, Pending
 from redislab.engine.values import (
+    UNWEIGHED,
     EncodingLimits,
     HashValue,
     ListValue,
@@ -92,6 +93,7 @@ def decode(kind: int, value: Any, limits: EncodingLimits) -> Any:
 
 def _decode_set(kind: int, places: dict[bytes, int], limits: EncodingLimits) -> SetValue:
     members = SetValue.__new__(SetValue)
+    members.weight = UNWEIGHED
     members.members = list(places)
     members.places = places
     members.integers = len(places) <= limits.set_max_intset_entries and (
@@ -104,6 +106,7 @@ def _decode_sorted_set(
     kind: int, scores: dict[bytes, float], limits: EncodingLimits
 ) -> SortedSetValue:
     members = SortedSetValue.__new__(SortedSetValue)
+    members.weight = UNWEIGHED
     members.packed = len(scores) <= limits.zset_max_listpack_entries and (
         kind in _SORTED_SETS_BY_COUNT or max(map(len, scores)) <= limits.zset_max_listpack_value
     )

@@ -10,7 +10,7 @@ from itertools import islice
 
 from redislab.engine.arguments import parse_ranged
 from redislab.engine.choice import parse_count, places
-from redislab.engine.errors import CommandError, syntax_error
+from redislab.engine.errors import CommandError, syntax_error, wrong_type
 from redislab.engine.table import Caller, Reply, command
 from redislab.engine.values import INT64_MAX, EncodingLimits, SetValue
 from redislab.wire.resp import (
@@ -62,18 +62,20 @@ def srem(c: Caller, args: list[bytes]) -> Reply:
 def smove(c: Caller, args: list[bytes]) -> Reply:
     """SMOVE source destination member."""
     db, (source, destination, member) = c.db, args[1:]
-    db.lookup(destination)  # which may have expired
-    here = db.typed(source, SetValue)
+    here, there = db.lookup(source), db.lookup(destination)
     if here is None:
         return ZERO
-    there = db.typed(destination, SetValue)
+    if type(here) is not SetValue or (there is not None and type(there) is not SetValue):
+        raise wrong_type()
     if here is there:
         return ONE if member in here else ZERO
     if not here.discard(member):
         return ZERO
     db.changed(source, b"srem")
     db.remove_if_empty(source)
-    if db.set_for_write(destination).add(member, c.engine.limits):
+    if there is None:
+        there = db.set_for_write(destination)
+    if there.add(member, c.engine.limits):
         db.changed(destination, b"sadd")
     return ONE
 

@@ -92,7 +92,7 @@ def _sort(c: Caller, options: _Options, key: bytes) -> Reply:
         # chance.
         options.alpha, options.by = True, None
     if type(value) is SortedSetValue:
-        value.packed = False  # Redis makes a skip list of it to walk along
+        value.unpack()  # Redis makes a skip list of it to walk along
     chosen = _selected(db, value, options)
     shown: list[bytes | None] = list(chosen)
     if options.gets:

@@ -168,7 +168,7 @@ def _remove(c: Caller, key: bytes, slicer: Slicer, event: bytes) -> bytes:
     if start == stop:
         return ZERO
     for _, member in members.order.islice(start, stop):
-        del members.scores[member]
+        members.forget(member)
     del members.order[start:stop]
     c.db.changed(key, event, stop - start)
     c.db.remove_if_empty(key)

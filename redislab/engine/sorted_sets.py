@@ -89,9 +89,11 @@ def add(c: Caller, key: bytes, pairs: Iterable[Scored], options: frozenset[bytes
         CommandError: WRONGTYPE, or an increment that makes a NaN of two infinities.
     """
     incr, nx, xx, lt, gt = [name in options for name in (b"incr", b"nx", b"xx", b"lt", b"gt")]
-    if c.db.typed(key, SortedSetValue) is None and xx:
-        return NULL[c.resp] if incr else ZERO
-    members = c.db.sorted_set_for_write(key)
+    members = c.db.typed(key, SortedSetValue)
+    if members is None:
+        if xx:
+            return NULL[c.resp] if incr else ZERO
+        members = c.db.sorted_set_for_write(key)
     added = updated = 0
     result: float | None = None
     for given, member in pairs:
@@ -171,7 +173,7 @@ def _take(
     taken: list[Scored] = []
     for _ in range(min(count, len(scores))):
         pair = order.pop(0 if lowest else -1)
-        del scores[pair[1]]
+        members.forget(pair[1])
         taken.append(pair)
     db.changed(key, b"zpopmin" if lowest else b"zpopmax", len(taken))
     if not scores:

@@ -183,7 +183,7 @@ def _read(c: Caller, read: _Read, key: bytes, after: StreamId) -> bytes | None:
 
 def _serve(c: Caller, read: _Read, key: bytes, after: StreamId) -> bytes | None:
     """Serve a client that waited: its stream has entries, or its group is gone."""
-    stream = c.db.lookup(key)
+    stream = c.db.peek(key)
     if read.group is None:
         if type(stream) is not Stream or fake.last_id(stream) <= after:
             return None

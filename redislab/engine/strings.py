@@ -42,19 +42,22 @@ _RELATIVE = frozenset({b"ex", b"px"})
 def get(c: Caller, args: list[bytes]) -> Reply:
     """GET key."""
     db = c.db
-    if db.expires or db.accessed is not None:
-        value = db.lookup_read(args[1])
+    key = args[1]
+    if db.expires or db.counting:
+        value = db.lookup_read(key)
     else:
-        value = db.values.get(args[1])
+        value = db.values.get(key)
         if value is None:
-            db.missed(args[1])
+            db.missed(key)
         else:
-            db.engine.hits += 1
+            engine = db.engine
+            engine.hits += 1
+            db.accessed[key] = engine.lru_clock
+    if type(value) is bytes or type(value) is bytearray:
+        return b"$%d\r\n%b\r\n" % (len(value), value)
     if value is None:
         return NULL[c.resp]
-    if type(value) is not bytes and type(value) is not bytearray:
-        raise wrong_type()
-    return bulk(value)
+    raise wrong_type()
 
 
 @command("set")
@@ -64,12 +67,13 @@ def set_(c: Caller, args: list[bytes]) -> Reply:
         return _set_with_options(c, args)
     db = c.db
     key = args[1]
-    if db.expires or db.awaited or db.accessed is not None:
+    if db.expires or db.awaited or db.counting:
         _overwrite(c, key, args[2])
     else:
         db.values[key] = args[2]
     engine = c.engine
     engine.dirty += 1  # `changed`, without the call
+    db.unsettled[key] = engine.lru_clock
     if engine.observers:
         db.tell(key, b"set")
     return OK
@@ -253,7 +257,7 @@ def incr(c: Caller, args: list[bytes]) -> Reply:
     if (
         type(value) is bytes
         and not db.expires
-        and db.accessed is None
+        and not db.counting
         and value.isdigit()
         and len(value) < _SAFE_DIGITS
         and value[0] != _ZERO_DIGIT
@@ -261,6 +265,7 @@ def incr(c: Caller, args: list[bytes]) -> Reply:
         text = db.values[key] = b"%d" % (int(value) + 1)
         engine = c.engine
         engine.dirty += 1
+        db.unsettled[key] = engine.lru_clock
         if engine.observers:
             db.tell(key, b"incrby")
         return b":%b\r\n" % text
@@ -316,6 +321,7 @@ def writable_string(c: Caller, key: bytes, value: String | None) -> bytearray:
     if type(value) is bytearray:
         return value
     string = c.db.values[key] = bytearray(value or b"")
+    c.db.unsettled[key] = c.engine.lru_clock  # it may grow even if the command then fails
     return string
 
 
@@ -382,8 +388,9 @@ def _set_with_options(c: Caller, args: list[bytes]) -> Reply:
     if options.get:
         reply = get(c, args)
     if options.condition:
-        found = db.lookup(key) is not None
+        found = not db.expire_if_due(key, to_write=True) and key in db.values
         if found == (options.condition == b"nx"):
+            db.lookup(key)  # the one use of the key, which `_overwrite` is otherwise
             return reply if options.get else NULL[c.resp]
     if at_ms is not None:
         _set_and_expire(c, key, args[2], at_ms)
@@ -420,12 +427,15 @@ def _set_all(c: Caller, args: list[bytes]) -> None:
     db = c.db
     words = iter(args)
     next(words)
-    if db.expires or db.awaited or db.accessed is not None or c.engine.observers:
+    if db.expires or db.awaited or db.counting or c.engine.observers:
         for key, value in zip(words, words, strict=True):
             _overwrite(c, key, value)
             db.changed(key, b"set")
     else:
-        db.values.update(zip(words, words, strict=True))
+        values, unsettled, now = db.values, db.unsettled, c.engine.lru_clock
+        for key in words:
+            values[key] = next(words)
+            unsettled[key] = now
         c.engine.dirty += len(args) // 2
 
 

@@ -59,7 +59,8 @@ class Block:
         keys: what it waits for, in order of preference.
         timeout_s: how long, in seconds; 0 means without end.
         serve: called as `serve(client, key)` when a key has received data. It returns the encoded
-            reply, or None if there was nothing for it after all and the wait goes on.
+            reply, or None if there was nothing for it after all and the wait goes on. The key has
+            been looked up once for all who wait for it, so `peek` gives a value to change.
         on_timeout: the encoded reply when the time is over.
         unblocked_by_deletion: whether a deleted or retyped key also wakes it (XREADGROUP).
         spent_s: how long the command took until it had to wait, in seconds.

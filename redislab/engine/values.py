@@ -13,6 +13,10 @@ Redis picks a compact encoding for a small value and converts it, for good, when
 a limit of the configuration (`t_hash.c`, `t_set.c`, `t_zset.c`, `object.c` of Redis 7.0). The
 values here use one representation each, and remember whether the conversion has happened.
 
+A collection also keeps its `weight`: the bytes that its elements take in Redis, in its present
+encoding (`sizes.py`). Whoever adds or removes an element adjusts it, or sets it to `UNWEIGHED` to
+have it computed again when it is next needed (`footprint.py`).
+
 All of them iterate in an order that depends on their history alone, never on a hash seed: the same
 seed must give the same simulation in every process.
 """
@@ -20,16 +24,25 @@ seed must give the same simulation in every process.
 from __future__ import annotations
 
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass
 from random import Random
 from typing import TYPE_CHECKING, Any
 
 from sortedcontainers import SortedList
 
+from redislab.engine.sizes import (
+    element_bytes,
+    integer_width,
+    packed_bytes,
+    score_bytes,
+    string_bytes,
+)
+
 INT64_MIN = -(2**63)
 INT64_MAX = 2**63 - 1
 EMBSTR_MAX = 44  # bytes: OBJ_ENCODING_EMBSTR_SIZE_LIMIT
+UNWEIGHED = -(2**59)  # stays negative whatever is added to it
 
 
 @dataclass(slots=True)
@@ -53,17 +66,49 @@ class EncodingLimits:
 class ListValue(deque[bytes]):
     """A list; pushing and popping at either end take constant time."""
 
-    __slots__ = ()
+    __slots__ = ("weight",)
+
+    def __init__(self, elements: Iterable[bytes] = ()) -> None:
+        self.weight = UNWEIGHED
+        if elements:
+            self.extend(elements)
+
+    def weights(self) -> Iterator[int]:
+        """The weight of each element."""
+        return map(element_bytes, self)
 
 
 class HashValue(dict[bytes, bytes]):
     """A hash. `packed` until it outgrows a listpack."""
 
-    __slots__ = ("packed",)
+    __slots__ = ("packed", "weight")
 
     def __init__(self, *args: Any) -> None:
         super().__init__(*args)
         self.packed = True
+        self.weight = UNWEIGHED
+
+    def weights(self) -> Iterator[int]:
+        """The weight of each field with its value."""
+        size = packed_bytes if self.packed else string_bytes
+        return (size(field) + size(value) for field, value in self.items())
+
+    def put(self, field: bytes, value: bytes) -> None:
+        """Set a field. Call `fit` afterward."""
+        if self.weight >= 0:
+            size = packed_bytes if self.packed else string_bytes
+            before = self.get(field)
+            self.weight += size(value) + (size(field) if before is None else -size(before))
+        self[field] = value
+
+    def discard(self, field: bytes) -> bool:
+        """Remove a field; return whether it was there."""
+        value = self.pop(field, None)
+        if value is None:
+            return False
+        size = packed_bytes if self.packed else string_bytes
+        self.weight -= size(field) + size(value)
+        return True
 
     def fit(self, limits: EncodingLimits, *texts: bytes) -> None:
         """Give up the listpack if the number of fields or one of these texts is too large."""
@@ -71,7 +116,7 @@ class HashValue(dict[bytes, bytes]):
             len(self) > limits.hash_max_listpack_entries
             or max(map(len, texts), default=0) > limits.hash_max_listpack_value
         ):
-            self.packed = False
+            self.packed, self.weight = False, UNWEIGHED
 
 
 class SetValue:
@@ -79,14 +124,16 @@ class SetValue:
 
     The members stand in a list, and a dictionary tells where: removing one moves the last member
     into its place. They are iterated over in that order, those of an intset by value as in Redis.
+    The weight of an intset is the width of one member.
     """
 
-    __slots__ = ("integers", "members", "places")
+    __slots__ = ("integers", "members", "places", "weight")
 
     def __init__(self) -> None:
         self.members: list[bytes] = []
         self.places: dict[bytes, int] = {}
         self.integers = True  # an intset, in Redis
+        self.weight = UNWEIGHED
 
     def __len__(self) -> int:
         return len(self.members)
@@ -97,6 +144,10 @@ class SetValue:
     def __iter__(self) -> Iterator[bytes]:
         return iter(sorted(self.members, key=int) if self.integers else self.members)
 
+    def weights(self) -> Iterator[int]:
+        """The weight of each member."""
+        return map(integer_width if self.integers else string_bytes, self.members)
+
     def add(self, member: bytes, limits: EncodingLimits) -> bool:
         """Add a member; tell whether it was new."""
         places = self.places
@@ -104,10 +155,12 @@ class SetValue:
             return False
         places[member] = len(self.members)
         self.members.append(member)
-        if self.integers and (
-            len(self.members) > limits.set_max_intset_entries or not is_integer(member)
-        ):
-            self.integers = False
+        if not self.integers:
+            self.weight += string_bytes(member)
+        elif len(self.members) > limits.set_max_intset_entries or not is_integer(member):
+            self.integers, self.weight = False, UNWEIGHED
+        elif self.weight >= 0:
+            self.weight = max(self.weight, integer_width(member))
         return True
 
     def discard(self, member: bytes) -> bool:
@@ -115,6 +168,8 @@ class SetValue:
         place = self.places.pop(member, None)
         if place is None:
             return False
+        if not self.integers:
+            self.weight -= string_bytes(member)
         last = self.members.pop()
         if place < len(self.members):
             self.members[place] = last
@@ -130,7 +185,7 @@ class SetValue:
         twin = SetValue()
         twin.members = self.members.copy()
         twin.places = self.places.copy()
-        twin.integers = self.integers
+        twin.integers, twin.weight = self.integers, self.weight
         return twin
 
 
@@ -141,12 +196,13 @@ class SortedSetValue:
     Where `order` is left out, it is made when somebody asks for it: so a small one is loaded.
     """
 
-    __slots__ = ("order", "packed", "scores")
+    __slots__ = ("order", "packed", "scores", "weight")
 
     def __init__(self) -> None:
         self.scores: dict[bytes, float] = {}
         self.order: SortedList = SortedList()  # of (score, member)
         self.packed = True
+        self.weight = UNWEIGHED
 
     if not TYPE_CHECKING:  # who checks types shall find misspelled names
 
@@ -165,21 +221,41 @@ class SortedSetValue:
     def __iter__(self) -> Iterator[bytes]:
         return (member for _, member in self.order)
 
+    def weights(self) -> Iterator[int]:
+        """The weight of each member with its score."""
+        return map(self._weight_of, self.scores, self.scores.values())
+
+    def _weight_of(self, member: bytes, score: float) -> int:
+        return packed_bytes(member) + score_bytes(score) if self.packed else string_bytes(member)
+
+    def unpack(self) -> None:
+        """Give up the listpack."""
+        if self.packed:
+            self.packed, self.weight = False, UNWEIGHED
+
     def put(self, member: bytes, score: float, limits: EncodingLimits) -> bool:
         """Set a member's score; tell whether the member was new."""
         scores, order = self.scores, self.order
         before = scores.get(member)
-        if before is None and self.packed:
-            self.packed = (
-                len(scores) < limits.zset_max_listpack_entries
-                and len(member) <= limits.zset_max_listpack_value
+        if (
+            before is None
+            and self.packed
+            and (
+                len(scores) >= limits.zset_max_listpack_entries
+                or len(member) > limits.zset_max_listpack_value
             )
+        ):
+            self.unpack()
         if not score and self.packed:
             score = 0.0  # a listpack holds -0 as the integer 0
         if before is not None:
             if before == score:
                 return False
             order.remove((before, member))
+            if self.packed:
+                self.weight += score_bytes(score) - score_bytes(before)
+        elif self.weight >= 0:
+            self.weight += self._weight_of(member, score)
         scores[member] = score
         order.add((score, member))
         return before is None
@@ -191,14 +267,20 @@ class SortedSetValue:
         if score is None:
             return False
         order.remove((score, member))
+        self.weight -= self._weight_of(member, score)
         return True
+
+    def forget(self, member: bytes) -> None:
+        """Remove a member that the caller takes out of `order`."""
+        score = self.scores.pop(member)
+        self.weight -= self._weight_of(member, score) if self.packed else string_bytes(member)
 
     def copy(self) -> SortedSetValue:
         """An equal sorted set of its own."""
         twin = SortedSetValue()
         twin.scores = self.scores.copy()
         twin.order = self.order.copy()
-        twin.packed = self.packed
+        twin.packed, twin.weight = self.packed, self.weight
         return twin
 
 

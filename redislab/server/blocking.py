@@ -101,7 +101,9 @@ class Blocking:
         while ready:
             index, key = next(iter(ready))
             del ready[index, key]
-            values = self.node.engine.databases[index].values
+            database = self.node.engine.databases[index]
+            database.lookup(key)
+            values = database.values
             for client in list(self.queues.get((index, key), ())):
                 if key not in values and not self.told_of_ends:
                     break  # those before have taken it all

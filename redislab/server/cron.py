@@ -54,6 +54,7 @@ class Cron:
     def _run(self) -> None:
         node = self.node
         self._handle = call_later(node.loop, 1 / node.config.hz, self._run)
+        node.engine.uses.tick()
         if node.asleep or self.paused:
             return
         now = node.loop_time()
@@ -66,7 +67,7 @@ class Cron:
                 self._folded_at = node.stats.activity
                 node.stats.fold()
             node.stats.sample()
-            node.engine.uses.look()
+            node.stats.follow_memory()
         if now - self._looked >= _CLIENTS_S - 1e-9:
             self._looked = now
             node.limits.check_silence()

@@ -95,11 +95,12 @@ def _object(c: Client, args: list[bytes]) -> Reply:
     value = c.db.values.get(args[2])
     if value is None:
         raise CommandError(NO_SUCH_KEY)
+    idle_s = c.engine.uses.idle_ms(c.db, args[2]) // 1000
     length = len(value) + 1 if hasattr(value, "__len__") else 1
     text = (
         f"Value at:0x{id(c.db) & 0xFFFF:012x} refcount:1 "
         f"encoding:{encoding_of(value).decode()} serializedlength:{length} "
-        f"lru:{int(c.node.environment.unix_time()) & 0xFFFFFF} lru_seconds_idle:0"
+        f"lru:{(c.engine.lru_clock // 1000 - idle_s) & 0xFFFFFF} lru_seconds_idle:{idle_s}"
     )
     return simple(text.encode())
 
@@ -112,7 +113,7 @@ def _populate(c: Client, args: list[bytes]) -> Reply:
         raise CommandError(NOT_INTEGER)
     for number in range(count):
         key = b"%b:%d" % (prefix, number)
-        if key in c.db.values:
+        if c.db.lookup(key) is not None:
             continue
         value = b"value:%d" % number
         c.db.values[key] = value.ljust(size, b"\0")[:size] if size else value

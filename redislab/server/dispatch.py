@@ -61,6 +61,7 @@ def _dispatch(client: Client, args: list[bytes]) -> Reply:
         return node.postpone(client, args)
     if client.multi is not None and entry.name not in _NEVER_QUEUED:
         client.multi.append((entry, args))
+        client.multi_bytes += sum(map(len, args))
         return answer(client, QUEUED)
     reply = execute(client, entry, args)
     sleep_s = node.sleep_remaining()

@@ -1,110 +1,260 @@
 """Eviction: keys go when memory is over `maxmemory` (`src/evict.c` of Redis 7.0).
 
-Memory is the estimate of `stats.py`. As in Redis the choice is an approximation: the best of
-`maxmemory-samples` keys. What the lru and lfu policies go by is in `redislab.engine.uses`.
+Memory is the running count of `stats.py`. As in Redis the choice is an approximation: each
+eviction samples `maxmemory-samples` keys of every database into a pool that keeps the best
+candidates seen so far, and takes the best of the pool. What the LRU and LFU policies go by is in
+`redislab.engine.uses`.
+
+Redis compares memory with the limit before every command. Far below the limit that would only cost
+time, so `has_room_for` lets sessions skip it for requests that cannot get there.
 """
 
 from __future__ import annotations
 
+from bisect import bisect_left
+from itertools import chain
 from typing import TYPE_CHECKING
+
+from redislab.engine.uses import FREQUENCY_MAX
 
 if TYPE_CHECKING:
     from redislab.engine.keyspace import Keyspace
+    from redislab.server.commands import Entry
     from redislab.server.node import Node
+
+POOL_SIZE = 16
+_KEYS_LEAST = 16  # Redis looks at its time limit after every 16 keys
+
+# Commands that may need memory, but no more than `growth_bound` of their request.
+_BOUNDED_NAMES = """
+    set setnx setex psetex getset mset msetnx append incr incrby decr decrby
+    lpush rpush lpushx rpushx linsert lset hset hmset hsetnx hincrby sadd zadd zincrby
+"""
+_BOUNDED = frozenset(_BOUNDED_NAMES.split())
+_BYTES_PER_WORD = 128
+_BYTES_PER_BYTE = 3  # the data, the allocator's rounding, the replication backlog
+
+
+def is_bounded(entry: Entry) -> bool:
+    """Whether the size of a request for this command limits the memory that it adds."""
+    return "denyoom" not in entry.flags or entry.name in _BOUNDED
+
+
+def growth_bound(commands: list[list[bytes]]) -> int:
+    """The most memory that these requests add, if their commands are bounded."""
+    words = sum(map(len, commands))
+    return _BYTES_PER_WORD * words + _BYTES_PER_BYTE * sum(map(len, chain.from_iterable(commands)))
+
+
+def keys_per_cycle(tenacity: int) -> float:
+    """How many keys one cycle may evict before clients are served again.
+
+    Redis limits the time, in which it evicts about one key per microsecond. A count keeps a
+    simulation the same on every machine.
+    """
+    if tenacity >= 100:
+        return float("inf")
+    return max(50 * tenacity if tenacity <= 10 else 500 * 1.15 ** (tenacity - 10), _KEYS_LEAST)
+
+
+class Pool:
+    """The best candidates for eviction seen so far; the higher its score, the sooner a key goes.
+
+    As in Redis, a key keeps the score that it was sampled with, and may be gone by its turn.
+    """
+
+    def __init__(self) -> None:
+        self._scores: list[int] = []
+        self._keys: list[tuple[Keyspace, bytes]] = []
+
+    def offer(self, score: int, db: Keyspace, key: bytes) -> None:
+        """Add a key, unless the pool is full of keys that are at least as good."""
+        scores, keys = self._scores, self._keys
+        place = bisect_left(scores, score)
+        if len(scores) == POOL_SIZE:
+            if not place:
+                return
+            del scores[0], keys[0]
+            place -= 1
+        scores.insert(place, score)
+        keys.insert(place, (db, key))
+
+    def take(self, *, volatile: bool) -> tuple[Keyspace, bytes] | None:
+        """Remove and return the best key that may still be evicted."""
+        while self._keys:
+            self._scores.pop()
+            db, key = self._keys.pop()
+            if key in (db.expires if volatile else db.values):
+                return db, key
+        return None
 
 
 class Eviction:
-    """Makes room in one node."""
+    """Makes room in one node.
+
+    Attributes:
+        out_of_memory: whether the last check, before the present command, failed.
+    """
 
     def __init__(self, node: Node) -> None:
         self.node = node
-        # Keys to sample from, by database: a copy of its keys, used up before it is made anew.
-        self._pools: dict[int, list[bytes]] = {}
+        self.out_of_memory = False
+        self._pool = Pool()
+        self._policy = ""
+        self._next_database = 0
+        self._continues = False  # another cycle is scheduled
+        # What `has_room_for` may still hand out, counted from `bytes_out` = 0; None: ask again.
+        self._allowance: int | None = None
+        self._is_near = False  # to the limit, at the last check
 
     def configure(self) -> None:
-        """Follow a change of the policy and of what goes with it."""
-        self._pools.clear()
-        uses, policy = self.node.engine.uses, self.node.config.maxmemory_policy
-        uses.log_factor = self.node.config.lfu_log_factor
-        uses.decay_minutes = self.node.config.lfu_decay_time
-        if policy.endswith(("lru", "lfu")):
-            uses.start(counting=policy.endswith("lfu"))
-        elif uses.counting:
-            uses.stop()
-        self.node.stats.forget_dataset()
+        """Follow a change of the limit, the policy or what goes with it."""
+        config, engine = self.node.config, self.node.engine
+        engine.uses.log_factor = config.lfu_log_factor
+        engine.uses.decay_minutes = config.lfu_decay_time
+        if config.maxmemory_policy != self._policy or not config.maxmemory:
+            self._policy, self._pool = config.maxmemory_policy, Pool()
+            for db in engine.databases:
+                db.ledger.candidates = None
+        if not config.maxmemory:
+            self.out_of_memory = False
+            self.node.stats.note_memory(exceeded=False)
 
     def may_evict(self) -> bool:
         """Whether the data are this node's to choose from.
 
-        Those of a replica are its master's, and those of a paused node stay as they are.
+        Those of a replica are its master's, and those of a node that is paused, loads them or runs
+        a slow script stay as they are.
         """
         node = self.node
         follows = node.role == "replica" and node.config.replica_ignore_maxmemory
-        return not follows and not node.pauses
+        busy = node.engine.loading or node.scripts.slow.client is not None
+        return not (follows or busy or node.pauses)
 
-    def make_room(self) -> bool:
-        """Evict keys until memory fits; tell whether it does, or need not."""
-        node = self.node
+    def make_room(self, request_bytes: int = 0) -> bool:
+        """Evict keys until memory fits; return False if writes have to be refused.
+
+        Much to evict is spread over several cycles, and writes are accepted in between.
+
+        Args:
+            request_bytes: the size of the request at hand, which Redis has allocated by now.
+        """
+        self._allowance = None
         if not self.may_evict():
+            self.out_of_memory = False
             return True
-        limit = node.config.maxmemory
-        stats = node.stats
-        if stats.used_memory() <= limit:
-            return True
-        policy = node.config.maxmemory_policy
-        if policy == "noeviction":
-            return False
-        while stats.used_memory() > limit:
-            if not self._evict_one(policy):
-                stats.forget_dataset()
-                break
-        node.propagation.flush(together=False)
-        return stats.used_memory() <= limit
+        node = self.node
+        node.engine.uses.tick()
+        limit, used = node.config.maxmemory, node.stats.memory_for_limit() + request_bytes
+        self._is_near = 2 * used >= limit
+        fits = not limit or used <= limit
+        if not fits and self._policy != "noeviction":
+            fits = self._cycle(used - limit)
+        self.out_of_memory = not fits and not (self._continues and self._has_candidates())
+        node.stats.note_memory(exceeded=not fits)
+        return not self.out_of_memory
 
-    def _evict_one(self, policy: str) -> bool:
-        volatile = policy.startswith("volatile")
-        best: tuple[float, Keyspace, bytes] | None = None
-        for db in self.node.engine.databases:
-            for key in self._sample(db, volatile=volatile):
-                rank = self._rank(db, key, policy)
-                if best is None or rank < best[0]:
-                    best = rank, db, key
-        if best is None:
-            return False
-        _, db, key = best
+    def start_cycles(self) -> None:
+        """Evict what is too much once the present command is over, without waiting for another."""
+        if not self._continues:
+            self._continues = True
+            self.node.call_later(0, self._continue)
+
+    def has_room_for(self, growth: int) -> bool:
+        """Reserve memory for requests that are to run without `make_room`; False if it is short.
+
+        As much as is in use is held back, for hash tables that double and encodings that change.
+        """
+        node = self.node
+        if self._allowance is None or self._allowance - node.bytes_out < growth:
+            if self._is_near:
+                return False
+            spare = node.config.maxmemory - 2 * node.stats.memory_for_limit()
+            if spare < growth:
+                return False
+            self._allowance = spare + node.bytes_out  # replies may pile up unread
+            node.stats.note_memory(exceeded=False)
+        self._allowance -= growth
+        return True
+
+    def recheck(self) -> None:
+        """Look at the memory again before the next request."""
+        self._allowance = None
+
+    def _continue(self) -> None:
+        self._continues = False
+        node = self.node
+        if node.config.maxmemory and not node.asleep:
+            self.make_room()
+            if node.engine.ready:
+                node.blocking.serve_ready()
+
+    def _cycle(self, excess: int) -> bool:
+        """Evict keys that take this many bytes; return whether it came to that."""
+        node = self.node
+        started = node.clock()
+        allowed = keys_per_cycle(node.config.maxmemory_eviction_tenacity)
+        while excess > 0:
+            if allowed <= 0:
+                self.start_cycles()
+                break
+            chosen = self._random_key() if self._policy.endswith("random") else self._best_key()
+            if chosen is None:
+                break
+            excess -= self._evict(*chosen)
+            allowed -= 1
+        node.propagation.flush(together=False)
+        node.latency.add("eviction-cycle", node.clock() - started)
+        return excess <= 0
+
+    def _evict(self, db: Keyspace, key: bytes) -> int:
+        """Remove a key; return the bytes that this frees."""
+        node, before = self.node, db.ledger.total
+        started = node.clock()
         db.remove(key)
-        self.node.stats.evicted_keys += 1
+        node.latency.add("eviction-del", node.clock() - started)
+        node.stats.evicted_keys += 1
         db.changed(key, b"evicted", 0)
         if db.engine.on_expired is not None:
             db.engine.on_expired(db, key)
-        return True
+        db.ledger.settle(db)
+        return before - db.ledger.total
 
-    def _sample(self, db: Keyspace, *, volatile: bool) -> list[bytes]:
-        """Some keys of a database that may go, in the end all of them in turn."""
-        keys = db.expires if volatile else db.values
-        found: list[bytes] = []
-        pool = self._pools.setdefault(db.index, [])
-        renewed = False
-        while keys and len(found) < self.node.config.maxmemory_samples:
-            if not pool:
-                if renewed:
-                    break
-                pool += keys
-                renewed = True
-            at = int(self.node.random.random() * len(pool))
-            pool[at], pool[-1] = pool[-1], pool[at]
-            key = pool.pop()
-            if key in keys:
-                found.append(key)
-        return found
+    def _has_candidates(self) -> bool:
+        if self._policy == "noeviction":
+            return False
+        volatile = self._policy.startswith("volatile")
+        return any(db.expires if volatile else db.values for db in self.node.engine.databases)
 
-    def _rank(self, db: Keyspace, key: bytes, policy: str) -> float:
-        """The lower, the sooner a key goes."""
-        if policy.endswith("random"):
-            return self.node.random.random()
-        if policy.endswith("ttl"):
-            return float(db.expires[key])
-        uses = self.node.engine.uses
-        if policy.endswith("lfu"):
-            return float(uses.frequency(db, key))
-        return float(-uses.idle_ms(db, key))
+    def _random_key(self) -> tuple[Keyspace, bytes] | None:
+        """Any key of the next database that has one."""
+        databases, volatile = self.node.engine.databases, self._policy.startswith("volatile")
+        for _ in databases:
+            self._next_database = (self._next_database + 1) % len(databases)
+            db = databases[self._next_database]
+            if db.expires if volatile else db.values:
+                return db, db.ledger.sampler(db, volatile=volatile).draw(self.node.random, 1)[0]
+        return None
+
+    def _best_key(self) -> tuple[Keyspace, bytes] | None:
+        """Sample every database into the pool, and take the best key of the pool."""
+        node, volatile = self.node, self._policy.startswith("volatile")
+        databases = [db for db in node.engine.databases if (db.expires if volatile else db.values)]
+        while databases:
+            for db in databases:
+                sampler = db.ledger.sampler(db, volatile=volatile)
+                keys = sampler.draw(node.random, node.config.maxmemory_samples)
+                for key, score in zip(keys, self._scores(db, keys), strict=True):
+                    self._pool.offer(score, db, key)
+            best = self._pool.take(volatile=volatile)
+            if best is not None:
+                return best
+        return None
+
+    def _scores(self, db: Keyspace, keys: list[bytes]) -> list[int]:
+        uses = db.engine.uses
+        if self._policy == "volatile-ttl":
+            return [-db.expires[key] for key in keys]
+        if uses.counting:
+            return [FREQUENCY_MAX - uses.frequency(db, key) for key in keys]
+        return [-uses.last_used_ms(db, key) for key in keys]

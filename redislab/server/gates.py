@@ -63,8 +63,7 @@ def check(client: Client, entry: Entry, args: list[bytes]) -> None:
         check_permissions(client, entry, args)
     if node.router is not None:
         node.router.check(client, entry, args)
-    slow = node.scripts.slow.client is not None  # then nothing is evicted
-    fits = not node.config.maxmemory or slow or node.eviction.make_room()
+    fits = not node.config.maxmemory or node.eviction.make_room(sum(map(len, args)))
     if node.tracking.pending:
         node.tracking.tell_pending(client)  # of what was evicted, before the reply
     if not fits:
@@ -142,12 +141,11 @@ def write_gates_are_open(node: Node) -> bool:
 
 
 def node_is_plain(node: Node) -> bool:
-    """Whether no gate that depends on the node alone can be closed."""
+    """Whether no gate that depends on the node alone can be closed, `maxmemory` aside."""
     return not (
         node.monitors
         or node.pauses
         or node.asleep
-        or node.config.maxmemory
         or not node.persistence.is_plain
         or node.more_gates
         or node.replication.is_stale

@@ -2,7 +2,7 @@
 
 Every field of Redis is there, in its order. What is counted or measured is so; fields about parts
 a node does not have (a fork, jemalloc, modules) say what Redis says when nothing of the kind
-happened. Memory is the estimate of `stats.py`.
+happened. Memory is the running count of `stats.py`.
 """
 
 from __future__ import annotations
@@ -247,7 +247,7 @@ def _stats(node: Node) -> Fields:
         ("evicted_keys", stats.evicted_keys),
         ("evicted_clients", stats.evicted_clients),
         ("total_eviction_exceeded_time", exceeded),
-        ("current_eviction_exceeded_time", 0),
+        ("current_eviction_exceeded_time", int(stats.current_eviction_exceeded_s * 1000)),
         ("keyspace_hits", engine.hits),
         ("keyspace_misses", engine.misses),
         ("pubsub_channels", len(pubsub.channels)),

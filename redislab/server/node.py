@@ -28,7 +28,7 @@ from redislab.server.configuration.live import apply_all
 from redislab.server.cron import Cron
 from redislab.server.environment import Environment
 from redislab.server.events import Events
-from redislab.server.eviction import Eviction
+from redislab.server.eviction import Eviction, is_bounded
 from redislab.server.exits import ExitError
 from redislab.server.host import Router
 from redislab.server.latency import LatencyMonitor
@@ -75,6 +75,8 @@ class Node:
     Attributes:
         quick_commands: those that a session may run for a plain client without asking anything
             first; none while a gate of the node as a whole can be closed (`gates.node_is_plain`).
+        bounded_commands: their stand-in while there is a `maxmemory`. A session may run these
+            without asking once it has reserved memory for them (`Eviction.has_room_for`).
         current: the client whose command runs now.
         title: what it calls itself in its last line of the log.
         holds_data: it has data that outlive it, and somebody may follow it.
@@ -110,6 +112,8 @@ class Node:
         self.commands = build_table(config.renamed_commands, self.handlers(), config.commands)
         self._quick = quick_commands(self.commands)
         self._quick_reads = {k: entry for k, entry in self._quick.items() if not entry.writes}
+        self._bounded = {k: entry for k, entry in self._quick.items() if is_bounded(entry)}
+        self._bounded_reads = {k: v for k, v in self._quick_reads.items() if is_bounded(v)}
         self.entries = all_entries(self.commands)
         self.log = Log(environment, LEVELS[config.loglevel])
         self.stats = Stats(self)
@@ -286,6 +290,7 @@ class Node:
         client = Client(self, self.next_client_id(), session)
         self.listeners.describe(client, session.transport)
         self.clients[client.id] = client
+        self.eviction.recheck()
         if self.log.level == 0:
             self.log.verbose(f"Accepted {client.address}")
         return client
@@ -300,18 +305,18 @@ class Node:
         fresh = Engine(len(self.engine.databases), self.now_ms, self.random)
         fresh.limits = self.engine.limits
         fresh.expires_by_itself = self.engine.expires_by_itself
+        fresh.maxmemory_policy = self.engine.maxmemory_policy
         return fresh
 
     def adopt(self, other: Engine) -> None:
         """Take over the data of another engine, in place of the present data."""
         if self.engine.on_flushed is not None:
             self.engine.on_flushed()
+        other.maxmemory_policy = self.engine.maxmemory_policy  # it may have changed meanwhile
         for mine, theirs in zip(self.engine.databases, other.databases, strict=True):
-            remembers_uses = mine.accessed is not None
             mine.swap(theirs)
-            mine.accessed = {} if remembers_uses else None
         self.events.follow_databases()
-        self.stats.forget_dataset()
+        self.eviction.recheck()
 
     def image_facts(self) -> dict[str, object]:
         """What an RDB file says of the node that wrote it (aux fields)."""
@@ -370,8 +375,16 @@ class Node:
 
     def refresh(self) -> None:
         """Work out again which commands need no questions."""
-        allowed = self._quick if gates.write_gates_are_open(self) else self._quick_reads
-        self.quick_commands = allowed if gates.node_is_plain(self) else {}
+        writable, limited = gates.write_gates_are_open(self), self.config.maxmemory
+        self.quick_commands: dict[bytes, Entry] = {}
+        self.bounded_commands: dict[bytes, Entry] = {}
+        self.eviction.recheck()
+        if not gates.node_is_plain(self):
+            return
+        if limited:
+            self.bounded_commands = self._bounded if writable else self._bounded_reads
+        else:
+            self.quick_commands = self._quick if writable else self._quick_reads
 
     def failed(self, entry: Entry | None, failure: CommandError) -> bytes:
         """The error reply of a command that ran and failed."""

@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, cast
 from redislab.engine.errors import CommandError
 from redislab.server.clients.client import Client
 from redislab.server.dispatch import dispatch
+from redislab.server.eviction import growth_bound
 from redislab.wire.requests import ProtocolError, RequestParser
 from redislab.wire.resp import error
 
@@ -100,7 +101,11 @@ class Session(asyncio.Protocol):
         if client is None or not client.plain or self.waiting or self.broken is not None:
             return False
         entry, serves = node.quick_commands.get(args[0]), node.serves_at_once
-        if entry is None or not entry.least <= len(args) <= entry.most:
+        if entry is None:
+            entry = node.bounded_commands.get(args[0])
+            if entry is None or not node.eviction.has_room_for(growth_bound([args])):
+                return False
+        if not entry.least <= len(args) <= entry.most:
             return False
         if serves is not None and not serves(client, args):
             return False
@@ -174,6 +179,10 @@ class Session(asyncio.Protocol):
         self.out = out
         node.current = client
         quick, propagating = node.quick_commands if client.plain else {}, engine.propagating
+        growth = 0
+        if node.bounded_commands and client.plain:
+            growth = growth_bound(commands)
+            quick = node.bounded_commands if node.eviction.has_room_for(growth) else {}
         serves = node.serves_at_once
         pass_on = node.propagation.pass_on
         # Calls of one command right after the other are counted together.
@@ -224,6 +233,8 @@ class Session(asyncio.Protocol):
                 break
             # The command may have changed anything: ask again.
             quick, propagating = node.quick_commands if client.plain else {}, engine.propagating
+            if growth and client.plain and node.bounded_commands and args is not commands[-1]:
+                quick = node.bounded_commands if node.eviction.has_room_for(growth) else {}
             slow_seconds = node.slow_seconds
             started = clock()
         if counted is not None:

@@ -1,7 +1,7 @@
 """What a node counts about itself, and how it samples rates (`src/server.c` of Redis 7.0).
 
-Rates are the mean of the last 16 samples, taken by the cron every 100 ms. Memory is an estimate:
-what Redis 7.0 would use for the same keys and clients, from the sizes of a sample of the keys; the
+Rates are the mean of the last 16 samples, taken by the cron every 100 ms. Memory is a running
+count of what Redis 7.0 would use for the same keys and clients (`redislab.engine.ledger`); the
 figure of our own process is `used_memory_rss`.
 """
 
@@ -19,8 +19,7 @@ if TYPE_CHECKING:
 SAMPLES = 16
 STARTUP_BYTES = 876_192  # what an empty redis-server 7.0 reports
 CLIENT_BYTES = 20_000  # and about what a connection adds
-_CHANGES_BETWEEN = 50  # of two measurements of the data
-_FEW_KEYS = 32  # are soon measured, so it is done at every change: one can be most of the data
+_BUFFER_SLACK = 16_384  # bytes of traffic after which empty client buffers are looked at again
 _ERROR_CODES_MAX = 128
 _TABLE_BYTES_PER_KEY = 32
 
@@ -62,7 +61,9 @@ class Stats:
         self.peak_bytes = 0
         self.rss_bytes = 0
         self.lazyfree_pending_objects = 0
-        self._memory = DatasetEstimate(node)
+        self._memory = MemoryMeter(node.engine)
+        self._buffered = self._buffered_at = 0
+        node.engine.before_clear = self.note_peak
         self.called: list[Entry] = []
         for entry in node.entries:
             entry.tell_first_call(self.called)
@@ -73,7 +74,8 @@ class Stats:
         """Set to zero what CONFIG RESETSTAT does."""
         self.connections = self.rejected_connections = 0
         self.evicted_keys = self.evicted_clients = 0
-        self.eviction_exceeded_s = 0.0
+        self._exceeded_s = 0.0
+        self._exceeded_since: float | None = None
         self.expire_cycle_s = 0.0
         self.error_replies = 0
         self.errors: dict[str, int] = {}
@@ -116,7 +118,6 @@ class Stats:
                 entry.fold()
             total += entry._calls
         self._commands, self._counted_at = total, self.activity
-        self.peak_bytes = max(self.peak_bytes, self.used_memory())
 
     def sample(self) -> None:
         """Take the samples of the rates; the cron calls this."""
@@ -132,14 +133,62 @@ class Stats:
     # -- memory --------------------------------------------------------------------------------
 
     def used_memory(self) -> int:
-        """An estimate of the bytes that Redis would have allocated.
+        """The bytes that Redis would have allocated."""
+        return self._beside_data(self._buffer_bytes()) + self._memory.measure()
+
+    def memory_for_limit(self) -> int:
+        """`used_memory` before every command, without a look at every client each time.
+
+        Client buffers that were empty can't hold more than the traffic since then.
+        """
+        traffic = self.node.bytes_in + self.node.bytes_out
+        if self._buffered or not 0 <= traffic - self._buffered_at < _BUFFER_SLACK:
+            self._buffered, self._buffered_at = self._buffer_bytes(), traffic
+        used = self._beside_data(self._buffered) + self._memory.measure()
+        self.peak_bytes = max(self.peak_bytes, used)
+        return used
+
+    def note_peak(self) -> None:
+        """Raise the peak to the memory in use."""
+        self.peak_bytes = max(self.peak_bytes, self.used_memory())
+
+    def follow_memory(self) -> None:
+        """Let the count and the peak catch up with the data by one step; the cron calls this."""
+        if self._memory.catch_up():
+            used = self._beside_data(self._buffer_bytes()) + self._memory.settled
+            self.peak_bytes = max(self.peak_bytes, used)
+            if self._memory.is_exact:
+                self.node.eviction.recheck()
+
+    def note_memory(self, *, exceeded: bool) -> None:
+        """Record whether memory is above `maxmemory` after an attempt to evict."""
+        if not exceeded:
+            if self._exceeded_since is not None:
+                self._exceeded_s, self._exceeded_since = self.eviction_exceeded_s, None
+        elif self._exceeded_since is None:
+            self._exceeded_since = self.node.loop_time()
+
+    @property
+    def current_eviction_exceeded_s(self) -> float:
+        """For how long memory has been above `maxmemory`; 0 if it is not."""
+        since = self._exceeded_since
+        return 0.0 if since is None else self.node.loop_time() - since
+
+    @property
+    def eviction_exceeded_s(self) -> float:
+        """For how long memory was above `maxmemory` in all."""
+        return self._exceeded_s + self.current_eviction_exceeded_s
+
+    def _beside_data(self, buffered: int) -> int:
+        """The program, its clients and the replication stream.
 
         What replicas have not taken counts up to the size of the backlog: evicting keys sends them
         more, and so would never end.
         """
-        kept = self.node.replication.masterside.buffer_bytes
-        stream = min(kept, self.node.config.repl_backlog_size) if kept else 0
-        return STARTUP_BYTES + self.client_bytes() + stream + self._memory.bytes()
+        node = self.node
+        kept = node.replication.masterside.buffer_bytes
+        stream = min(kept, node.config.repl_backlog_size) if kept else 0
+        return STARTUP_BYTES + CLIENT_BYTES * len(node.clients) + buffered + stream
 
     def overhead(self) -> int:
         """The part of it that is not data: the program, its clients, the tables of keys."""
@@ -148,54 +197,18 @@ class Stats:
 
     def client_bytes(self) -> int:
         """What the connections hold."""
+        return self._buffer_bytes() + CLIENT_BYTES * len(self.node.clients)
+
+    def _buffer_bytes(self) -> int:
         held = 0
         for client in self.node.clients.values():
             session = client.session
             if session is not None and not client.is_replica:
-                held += session.parser.buffered + session.pending_bytes
+                held += session.parser.buffered + session.pending_bytes + client.multi_bytes
                 held += session.transport.get_write_buffer_size()
-        return held + CLIENT_BYTES * len(self.node.clients)
+        return held
 
     @property
     def startup_bytes(self) -> int:
         """What a node takes without data and clients."""
         return STARTUP_BYTES
-
-    def forget_dataset(self) -> None:
-        """Estimate anew at the next question."""
-        self._memory.forget()
-
-
-class DatasetEstimate:
-    """How large the data of a node is, by `engine.memory.MemoryMeter`.
-
-    The meter looks at some hundred keys. Between two of its answers, while few changes are made,
-    the estimate follows the number of keys: so eviction sees at once what it has done.
-    """
-
-    def __init__(self, node: Node) -> None:
-        self.node = node
-        self._meter = MemoryMeter(node.engine)
-        self._measured = self._keys = 0
-        self._dirty = -1
-
-    def forget(self) -> None:
-        """Measure anew at the next question."""
-        self._dirty = -1
-
-    def exact(self) -> int:
-        """What the meter says now."""
-        engine = self.node.engine
-        self._dirty = engine.dirty
-        self._keys = sum(map(len, engine.databases))
-        self._measured = self._meter.measure()
-        return self._measured
-
-    def bytes(self) -> int:
-        """The estimate for all databases."""
-        engine = self.node.engine
-        between = 1 if self._keys <= _FEW_KEYS else _CHANGES_BETWEEN
-        if self._dirty < 0 or abs(engine.dirty - self._dirty) >= between:
-            return self.exact()
-        keys = sum(map(len, engine.databases))
-        return self._measured * keys // self._keys if self._keys else self._measured

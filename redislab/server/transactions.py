@@ -190,7 +190,7 @@ def unwatch(c: Client, args: list[bytes]) -> Reply:
 
 def discard(c: Client) -> None:
     """Forget a transaction and its watched keys."""
-    c.multi = None
+    c.multi, c.multi_bytes = None, 0
     c.multi_failed = c.dirty_watch = False
     c.node.watches.forget(c)
     c.refresh()

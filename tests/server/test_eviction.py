@@ -11,6 +11,10 @@ from redislab.labs.single import SingleLab
 from tests.servers import Address, Wire, our_server, real_server
 
 HOT = [b"hot:%d" % number for number in range(100)]
+POLICIES = [
+    *(f"{keys}-{rule}" for keys in ("allkeys", "volatile") for rule in ("lru", "lfu", "random")),
+    *("volatile-ttl", "noeviction"),
+]
 ROOM_BYTES = 400_000
 WRITE_MANY = "for i = 1, 1500 do redis.call('set', 'k' .. i, ('x'):rep(100), 'ex', 1000 + i) end"
 
@@ -130,7 +134,34 @@ def test_idle_time_is_known_of_keys_older_than_the_first_question() -> None:
         assert lab.cli("OBJECT IDLETIME old") == "(integer) 0"
 
 
-@pytest.mark.parametrize("policy", ["allkeys-lru", "allkeys-lfu", "volatile-ttl", "volatile-lru"])
+def test_idle_time_is_known_of_each_key_while_others_are_busy() -> None:
+    with SingleLab(world="sim") as lab:
+        lab.run_for(0.5)  # away from a step of the clock
+        lab.cli("MSET written x read x")
+        lab.cli("RPUSH list x")
+        for command in ("PING", "GET read", "LLEN list", "PING"):
+            lab.run_for(1)
+            lab.cli(command)
+            lab.cli("INCR busy")
+        keys = ("written", "read", "list", "busy")
+        assert [lab.client().object("idletime", key) for key in keys] == [4, 2, 1, 0]
+
+
+@pytest.mark.parametrize("policy", POLICIES)
+def test_a_policy_evicts_from_every_database_and_only_what_it_may(policy: str) -> None:
+    with SingleLab(world="sim", config={"maxmemory-policy": policy}) as lab:
+        clients = [lab.client(db=number) for number in (0, 3)]
+        for client in clients:
+            client.eval(WRITE_MANY.replace("1500", "100"), 0)
+            client.persist("k1")
+        lab.cli("CONFIG SET maxmemory 1")
+        lab.run_for(1)
+        left = {"allkeys": 0, "volatile": 1, "noeviction": 100}[policy.partition("-")[0]]
+        assert [client.dbsize() for client in clients] == [left, left]
+        assert lab.cli("SET more x").startswith("(error) OOM")
+
+
+@pytest.mark.parametrize("policy", [each for each in POLICIES if each != "noeviction"])
 def test_same_seed_same_keys_go(policy: str) -> None:
     def history() -> str:
         with SingleLab(world="sim", seed=11) as lab:

@@ -53,6 +53,7 @@ class Client(Caller):
         "local_address",
         "monitoring",
         "multi",
+        "multi_bytes",
         "multi_failed",
         "name",
         "no_evict",
@@ -108,6 +109,7 @@ class Client(Caller):
         self.user: User = self.node.acl.default
         self.authenticated = self.user.no_password and self.user.enabled
         self.multi: list[tuple[Entry, list[bytes]]] | None = None
+        self.multi_bytes = 0  # of the words in `multi`
         self.multi_failed = False
         self.dirty_watch = False
         self.tracker: Tracker | None = None

@@ -87,17 +87,19 @@ def _compression(node: Node) -> None:
 def _memory(node: Node) -> None:
     node.eviction.configure()
     node.refresh()
+    if not node.config.maxmemory or not node.clients:
+        return
     used = node.stats.used_memory()
-    if node.config.maxmemory and used > node.config.maxmemory and node.clients:
+    if used > node.config.maxmemory:
         node.log.warning(
             f"WARNING: the new maxmemory value set via CONFIG SET ({node.config.maxmemory}) is "
             f"smaller than the current memory usage ({used}). This will result in key eviction "
             "and/or the inability to accept new write commands depending on the maxmemory-policy."
         )
-        node.eviction.make_room()
+        node.eviction.start_cycles()
 
 
-def _frequencies(node: Node) -> None:
+def _policy(node: Node) -> None:
     node.eviction.configure()
 
 
@@ -145,8 +147,8 @@ _WIRING = {
     _limits: _ENCODING,
     _engine: _ENGINE,
     _compression: ("rdbcompression",),
-    _memory: ("maxmemory", "maxmemory-policy", "maxmemory-samples"),
-    _frequencies: ("lfu-log-factor", "lfu-decay-time"),
+    _memory: ("maxmemory",),
+    _policy: ("maxmemory-policy", "lfu-log-factor", "lfu-decay-time"),
     _clients: ("maxmemory-clients",),
     _tracking: ("latency-tracking",),
     _tracking_table: ("tracking-table-max-keys",),

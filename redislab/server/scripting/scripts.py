@@ -200,7 +200,7 @@ class Scripts:
             CommandError: it may not run, or failed by itself.
         """
         read_only = request[0].lower().endswith(b"_ro")
-        out_of_memory = self._out_of_memory()
+        out_of_memory = self.node.eviction.out_of_memory
         if declared is not None:
             if "no-cluster" in declared and self.node.router is not None:
                 raise CommandError(_NO_CLUSTER)
@@ -258,9 +258,6 @@ class Scripts:
             raise CommandError(message)
         self.count_error(message, counted=True)
         return error(message)
-
-    def _out_of_memory(self) -> bool:
-        return bool(self.node.config.maxmemory) and not self.node.eviction.make_room()
 
     # -- what the interpreter asks (`lua.Host`) --------------------------------------------------
 

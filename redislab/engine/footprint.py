@@ -1,0 +1,126 @@
+"""What Redis 7.0 would allocate for a key and its value (`objectComputeSize` in `src/object.c`).
+
+The size of a collection is a function of its length and its `weight`, the bytes of its elements.
+Collections keep their weight up to date, so `key_bytes` takes constant time, except for the first
+time after a collection was loaded, copied or converted to another encoding.
+"""
+
+from __future__ import annotations
+
+from itertools import islice
+from typing import Any
+
+from redislab.engine import fake
+from redislab.engine.sizes import (
+    DICT_ENTRY,
+    LARGE_ELEMENT,
+    LIST_NODE_BYTES,
+    LISTPACK_HEADER,
+    TABULATED,
+    allocated,
+    sds_bytes,
+    string_bytes,
+    table_bytes,
+)
+from redislab.engine.values import (
+    EMBSTR_MAX,
+    HashValue,
+    ListValue,
+    SetValue,
+    SortedSetValue,
+    is_integer,
+)
+
+_OBJECT = 16  # redisObject
+_DICT = 56
+_QUICKLIST, _QUICKLIST_NODE = 40, 40
+_ZSET, _SKIPLIST, _SKIPLIST_HEADER = 16, 32, 640
+_SKIPLIST_NODE = 24 + 16 * 4 / 3  # a node has 4/3 levels on average
+_INTSET = 8
+_STREAM, _STREAM_NODE_INDEX = 600, 32
+_STREAM_NODE_RESERVED = 4096  # the last node is allocated in advance
+_GROUP, _CONSUMER, _PENDING_ENTRY = 160, 128, 72
+_LIST_SAMPLE = 32  # Redis samples whole nodes, each of which holds many elements
+
+# By length: a string value that is not an integer.
+STRING_OBJECT_BYTES = [
+    allocated(_OBJECT + 3 + length + 1) if length <= EMBSTR_MAX else _OBJECT + sds_bytes(length)
+    for length in range(TABULATED)
+]
+
+
+def key_bytes(key: bytes, value: Any) -> int:
+    """Bytes for a key, its value and its entry in the keyspace."""
+    kind = type(value)
+    if kind is bytes or kind is bytearray:
+        return string_bytes(key) + DICT_ENTRY + _string_object(value)
+    if value.weight < 0:
+        value.weight = weigh(value)
+    return string_bytes(key) + DICT_ENTRY + _collection(value, value.weight)
+
+
+def sampled_key_bytes(key: bytes, value: Any, samples: int) -> int:
+    """`key_bytes` from the first elements of a collection, as MEMORY USAGE has it; 0 for all."""
+    kind = type(value)
+    if kind is bytes or kind is bytearray:
+        return key_bytes(key, value)
+    return string_bytes(key) + DICT_ENTRY + _collection(value, weigh(value, samples))
+
+
+def weigh(value: Any, samples: int = 0) -> int:
+    """Compute the weight of a collection from some of its elements, or from all for 0."""
+    kind = type(value)
+    if kind is fake.Stream:
+        return fake.weigh(value)
+    if kind is SetValue and value.integers:
+        return int(max(value.weight, 2, *value.weights()))  # an intset never gets narrower
+    if kind is ListValue:
+        samples *= _LIST_SAMPLE
+    elif kind is not SetValue and value.packed:
+        samples = 0
+    if not 0 < samples < len(value):
+        return int(sum(value.weights()))
+    return int(sum(islice(value.weights(), samples))) * len(value) // samples
+
+
+def _string_object(value: bytes | bytearray) -> int:
+    if type(value) is bytes and len(value) <= EMBSTR_MAX:
+        is_number = value[-1:].isdigit() and is_integer(value)
+        return _OBJECT if is_number else STRING_OBJECT_BYTES[len(value)]
+    return _OBJECT + string_bytes(value)
+
+
+def _collection(value: Any, weight: int) -> int:
+    kind, count = type(value), len(value)
+    if kind is ListValue:
+        return _OBJECT + _QUICKLIST + _list_nodes(count, weight)
+    if kind is fake.Stream:
+        return _OBJECT + _stream(value, weight)
+    if kind is SetValue:
+        if value.integers:
+            return _OBJECT + allocated(_INTSET + weight * count)
+    elif value.packed:
+        return _OBJECT + allocated(LISTPACK_HEADER + weight)
+    size = _OBJECT + _DICT + table_bytes(count) + DICT_ENTRY * count + weight
+    if kind is SortedSetValue:
+        return size + _ZSET + _SKIPLIST + _SKIPLIST_HEADER + int(_SKIPLIST_NODE * count)
+    assert kind is HashValue or kind is SetValue
+    return size
+
+
+def _list_nodes(count: int, weight: int) -> int:
+    full, rest = divmod(weight, LIST_NODE_BYTES)
+    if weight >= count * LARGE_ELEMENT:  # the slack is in the weight already
+        return weight + _QUICKLIST_NODE * min(full + 1, count)
+    last = _QUICKLIST_NODE + allocated(LISTPACK_HEADER + rest)
+    return full * (_QUICKLIST_NODE + LIST_NODE_BYTES) + last
+
+
+def _stream(stream: fake.Stream, weight: int) -> int:
+    size = _STREAM + weight + _STREAM_NODE_INDEX * fake.nodes(stream)
+    if fake.nodes(stream):
+        size += max(_STREAM_NODE_RESERVED - fake.last_node_bytes(stream), 0)
+    for name, group in fake.groups(stream).items():
+        size += _GROUP + len(name)
+        size += _CONSUMER * len(group.consumers) + _PENDING_ENTRY * len(group.pending)
+    return size

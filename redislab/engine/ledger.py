@@ -1,0 +1,119 @@
+"""The running count of a database's memory, and the keys that eviction samples from.
+
+A command only notes which keys it may have changed, in `Keyspace.unsettled`. `Ledger.settle` then
+replaces the recorded size of each of those keys with its present size, so a key that is written
+many times is measured once. Whoever needs the exact count settles first; the cron settles a few
+keys at a time, so that little is left to do.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from random import Random
+from typing import TYPE_CHECKING
+
+from redislab.engine.footprint import STRING_OBJECT_BYTES, key_bytes
+from redislab.engine.sizes import DICT_ENTRY, SDS_BYTES, TABULATED, table_bytes
+
+if TYPE_CHECKING:
+    from redislab.engine.keyspace import Keyspace
+
+_NINE = ord("9")
+_INTEGER_DIGITS = 20
+
+
+class Ledger:
+    """The sizes of the keys of one database, as of the last `settle`.
+
+    Attributes:
+        total: bytes for the keys, the values and the hash tables.
+        candidates: the keys that may be evicted; None until eviction first asks for them.
+    """
+
+    __slots__ = ("_keys_bytes", "_sizes", "_volatile", "candidates", "total")
+
+    def __init__(self) -> None:
+        self.total = self._keys_bytes = 0
+        self._sizes: dict[bytes, int] = {}
+        self.candidates: KeySampler | None = None
+        self._volatile = False
+
+    def settle(self, db: Keyspace, most: int | None = None) -> None:
+        """Measure the keys that may have changed, or at most this many of them."""
+        unsettled, values, sizes, accessed = db.unsettled, db.values, self._sizes, db.accessed
+        uses, candidates = db.engine.uses, self.candidates
+        counting, total = uses.counting, self._keys_bytes
+        for _ in range(len(unsettled) if most is None else min(most, len(unsettled))):
+            key, used_ms = unsettled.popitem()
+            value = values.get(key)
+            if candidates is not None:
+                if value is not None and (not self._volatile or key in db.expires):
+                    candidates.add(key)
+                else:
+                    candidates.discard(key)
+            if value is None:
+                total -= sizes.pop(key, 0)
+                continue
+            if (  # `key_bytes` of a short string that is clearly no integer, without the calls
+                type(value) is bytes
+                and 0 < (length := len(value)) < TABULATED
+                and (length > _INTEGER_DIGITS or value[0] > _NINE)
+                and len(key) < TABULATED
+            ):
+                size = SDS_BYTES[len(key)] + DICT_ENTRY + STRING_OBJECT_BYTES[length]
+            else:
+                size = key_bytes(key, value)
+            total += size - sizes.get(key, 0)
+            sizes[key] = size
+            if counting:
+                if key not in accessed:
+                    accessed[key] = uses.of_new_key(used_ms)
+            elif accessed.get(key, 0) < used_ms:
+                accessed[key] = used_ms
+        self._keys_bytes = total
+        self.total = total + tables_bytes(db)
+
+    def sampler(self, db: Keyspace, *, volatile: bool) -> KeySampler:
+        """The keys of a settled database, or those with an expiry, to draw from."""
+        if self.candidates is None or volatile != self._volatile:
+            self.candidates = KeySampler(db.expires if volatile else db.values)
+            self._volatile = volatile
+        return self.candidates
+
+
+def tables_bytes(db: Keyspace) -> int:
+    """The buckets of a database's two hash tables, and the entries for expiry times."""
+    expiring = len(db.expires)
+    buckets = table_bytes(len(db.values))
+    return buckets + table_bytes(expiring) + DICT_ENTRY * expiring if expiring else buckets
+
+
+class KeySampler:
+    """A set of keys that adds, removes and draws in constant time."""
+
+    __slots__ = ("_places", "keys")
+
+    def __init__(self, keys: Iterable[bytes]) -> None:
+        self.keys = list(keys)
+        self._places = dict(zip(self.keys, range(len(self.keys)), strict=True))
+
+    def add(self, key: bytes) -> None:
+        """Add a key, unless it is there."""
+        if key not in self._places:
+            self._places[key] = len(self.keys)
+            self.keys.append(key)
+
+    def discard(self, key: bytes) -> None:
+        """Remove a key, if it is there."""
+        place = self._places.pop(key, None)
+        if place is not None:
+            last = self.keys.pop()
+            if place < len(self.keys):
+                self.keys[place] = last
+                self._places[last] = place
+
+    def draw(self, random: Random, count: int) -> list[bytes]:
+        """Draw keys independently at random; all of them if there are no more than `count`."""
+        keys, chance = self.keys, random.random
+        size = len(keys)
+        return keys.copy() if size <= count else [keys[int(chance() * size)] for _ in range(count)]

@@ -1,0 +1,96 @@
+"""What Redis 7.0 allocates for one string, list element or hash table.
+
+The figures are those of a 64-bit machine with jemalloc. Collections add and subtract them as
+elements come and go (`values.py`), so the common lengths are looked up in tables.
+"""
+
+from __future__ import annotations
+
+DICT_ENTRY = 24
+LISTPACK_HEADER = 7
+LIST_NODE_BYTES = 8192  # list-max-listpack-size -2
+LARGE_ELEMENT = 512  # from here on, so few elements fit into a list node that its slack matters
+TABULATED = 1024  # lengths below this are in the tables
+
+_POINTER = 8
+_INTEGER_DIGITS = 20
+_DIGITS = frozenset(b"0123456789")
+_PACKED_INTEGERS = ((13, 3), (16, 4), (24, 5), (32, 6), (64, 10))  # bits at most, bytes
+# By the bits of a signed integer: its bytes in a listpack.
+_BY_BITS = [next(size for most, size in _PACKED_INTEGERS if bits <= most) for bits in range(65)]
+
+
+def allocated(size: int) -> int:
+    """Round a request up to jemalloc's size class."""
+    if size <= 8:
+        return 8
+    step = 16 if size <= 128 else 1 << ((size - 1).bit_length() - 3)
+    return -(-size // step) * step
+
+
+def table_bytes(entries: int) -> int:
+    """The buckets of a hash table."""
+    if entries > 4:
+        return _POINTER << (entries - 1).bit_length()
+    return 4 * _POINTER if entries else 0
+
+
+def sds_bytes(length: int) -> int:
+    """A separately allocated string: a header that grows with the length, and a zero byte."""
+    header = 1 if length < 32 else 3 if length < 256 else 5 if length < 65536 else 9
+    return allocated(header + length + 1)
+
+
+SDS_BYTES = [sds_bytes(length) for length in range(TABULATED)]
+
+
+def string_bytes(text: bytes | bytearray) -> int:
+    """`sds_bytes` of a text."""
+    length = len(text)
+    return SDS_BYTES[length] if length < TABULATED else sds_bytes(length)
+
+
+def packed_bytes(text: bytes) -> int:
+    """An element of a listpack: its encoding, its bytes, and its length once more."""
+    length = len(text)
+    if length > _INTEGER_DIGITS:
+        return length + (2 if length < 64 else 4 if length < 4096 else 8)
+    if length and text[-1] in _DIGITS and text.removeprefix(b"-").isdigit():
+        number = int(text)
+        if b"%d" % number == text:
+            return _packed_integer(number) or length + 2
+    return length + 2
+
+
+def score_bytes(score: float) -> int:
+    """A score in a listpack."""
+    if score.is_integer() and (size := _packed_integer(int(score))):
+        return size
+    return len(b"%.17g" % score) + 2
+
+
+def element_bytes(text: bytes) -> int:
+    """An element of a list. A large one includes its share of the slack of its node."""
+    if len(text) < LARGE_ELEMENT:
+        return packed_bytes(text)
+    size = packed_bytes(text)
+    per_node = max((LIST_NODE_BYTES - LISTPACK_HEADER) // size, 1)
+    return allocated(LISTPACK_HEADER + per_node * size) // per_node
+
+
+def integer_width(text: bytes) -> int:
+    """The bytes per member that an intset needs to hold this integer."""
+    bits = _signed_bits(int(text))
+    return 2 if bits <= 16 else 4 if bits <= 32 else 8
+
+
+def _packed_integer(number: int) -> int:
+    """An integer in a listpack; 0 if it doesn't fit into 64 bits."""
+    if 0 <= number < 128:
+        return 2
+    bits = _signed_bits(number)
+    return _BY_BITS[bits] if bits <= 64 else 0
+
+
+def _signed_bits(number: int) -> int:
+    return (~number if number < 0 else number).bit_length() + 1

@@ -1,0 +1,15 @@
+"""Count the memory of an engine from scratch, to check the running count against."""
+
+from __future__ import annotations
+
+from redislab.engine.footprint import sampled_key_bytes
+from redislab.engine.keyspace import Engine
+from redislab.engine.ledger import tables_bytes
+
+
+def recount(engine: Engine) -> int:
+    """Look at every element of every key, as MEMORY USAGE does with SAMPLES 0."""
+    return sum(
+        tables_bytes(db) + sum(sampled_key_bytes(key, value, 0) for key, value in db.values.items())
+        for db in engine.databases
+    )

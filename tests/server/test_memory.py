@@ -1,0 +1,298 @@
+"""`used_memory` and `maxmemory`: the same expectations for our server and for the real one."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+
+import pytest
+import redis
+
+from redislab import ReplicationLab, SingleLab
+from redislab.engine.memory import MemoryMeter
+from redislab.server.eviction import growth_bound, is_bounded
+from tests.differential.harness import read_cases
+from tests.engine.recount import recount
+from tests.engine.test_ledger import Checked
+from tests.servers import our_server, real_server
+
+MB = 2**20
+EVERY_TYPE = """
+for i = 1, 200 do
+  local text = ('x'):rep(i)
+  redis.call('set', ARGV[1] .. i, text, 'ex', i)
+  redis.call('append', ARGV[1] .. 'string', text)
+  redis.call('rpush', ARGV[1] .. 'list', text)
+  redis.call('xadd', ARGV[1] .. 'stream', '*', 'f', text)
+  for _, size in ipairs({'small', 'large'}) do
+    local member = size == 'small' and i % 9 or text
+    redis.call('hset', ARGV[1] .. size .. 'hash', member, i)
+    redis.call('sadd', ARGV[1] .. size .. 'set', member)
+    redis.call('zadd', ARGV[1] .. size .. 'zset', i, member)
+  end
+end
+"""
+
+
+@pytest.fixture(scope="module")
+def ours() -> Iterator[redis.Redis]:
+    with our_server() as address, redis.Redis(address.host, address.port) as client:
+        yield client
+
+
+@pytest.fixture(scope="module")
+def real() -> Iterator[redis.Redis]:
+    """Without latency histograms, each of which takes 24 kB from a command's first call on."""
+    with (
+        real_server("--latency-tracking", "no") as address,
+        redis.Redis(address.host, address.port) as client,
+    ):
+        yield client
+
+
+@pytest.fixture(params=["ours", pytest.param("real", marks=pytest.mark.redis)])
+def client(request) -> redis.Redis:
+    return reset(request.getfixturevalue(request.param))
+
+
+def reset(client: redis.Redis) -> redis.Redis:
+    client.config_set("maxmemory", 0, "maxmemory-policy", "noeviction")
+    client.config_set("maxmemory-eviction-tenacity", 10, "latency-monitor-threshold", 0)
+    client.flushall()
+    client.config_resetstat()
+    return client
+
+
+def used(client: redis.Redis) -> int:
+    return client.info("memory")["used_memory"]
+
+
+def write(client: redis.Redis, prefix: str, count: int, size: int = 100) -> None:
+    for begin in range(0, count, 500):
+        keys = range(begin, min(begin + 500, count))
+        client.mset({f"{prefix}:{number}": b"x" * size for number in keys})
+
+
+def set_large(client: redis.Redis, size: int) -> None:
+    """Make the value in a script, because Redis keeps a large query buffer for some seconds."""
+    client.eval("redis.call('set', 'large', ('x'):rep(ARGV[1]))", 0, size)
+
+
+@pytest.mark.parametrize("policy", ["noeviction", "allkeys-lru"])
+def test_one_large_value_among_small_ones_counts_once(client, policy):
+    client.config_set("maxmemory", "100mb", "maxmemory-policy", policy)
+    write(client, "small", 10_000)
+    set_large(client, 5_000_000)
+    write(client, "small", 10_000)
+    assert client.info("stats")["evicted_keys"] == 0
+    assert 7 * MB < used(client) < 8.5 * MB
+
+
+def test_a_large_value_counts_at_once_without_maxmemory(client):
+    write(client, "small", 10_000)
+    before = used(client)
+    set_large(client, 20_000_000)
+    assert 20e6 < used(client) - before < 22e6
+    client.delete("large")
+    assert abs(used(client) - before) < 100_000
+
+
+def test_a_queue_fills_memory_and_deleting_it_recovers(client):
+    client.config_set("maxmemory", "10mb")
+    with client.pipeline(transaction=False) as pipe:
+        for _ in range(600):
+            pipe.rpush("jobs", b"x" * 20_000)
+        replies = pipe.execute(raise_on_error=False)
+    assert isinstance(replies[-1], redis.OutOfMemoryError)
+    assert 8e6 < client.llen("jobs") * 20_000 < 9.6e6
+    client.delete("jobs")
+    assert client.set("small", "x")
+
+
+def test_a_request_that_is_larger_than_the_limit_is_refused(client):
+    client.config_set("maxmemory", "4mb")
+    with pytest.raises(redis.OutOfMemoryError):
+        client.set("large", b"x" * 5_000_000)
+    with client.pipeline() as transaction:
+        for number in range(50):
+            transaction.set(number, b"x" * 100_000)
+        with pytest.raises(redis.OutOfMemoryError):
+            transaction.execute()
+    assert client.dbsize() == 0
+
+
+def test_a_small_request_that_takes_much_memory_stops_the_next_one(client):
+    client.config_set("maxmemory", "10mb")
+    with client.pipeline(transaction=False) as pipe:
+        pipe.set("before", 1).setrange("large", 11 * MB, "x").set("after", 1)
+        *accepted, refused = pipe.execute(raise_on_error=False)
+    assert accepted == [True, 11 * MB + 1]
+    assert isinstance(refused, redis.OutOfMemoryError)
+
+
+@pytest.mark.redis
+@pytest.mark.parametrize(
+    "call",
+    [
+        "'set', 'k' .. i, text",
+        "'set', 'k' .. i, text, 'ex', 1000",
+        "'rpush', 'k', text",
+        "'rpush', 'k', 1000000000 + i",
+        "'rpush', 'k', ('x'):rep(2100)",
+        "'hset', 'k', i, text",
+        "'hset', 'k' .. i % 100, i, 'value' .. i",
+        "'sadd', 'k', text .. i",
+        "'zadd', 'k', i, text .. i",
+        "'zadd', 'k' .. i % 100, i, 'member' .. i",
+        "'xadd', 'k', '*', 'f', text",
+    ],
+)
+def test_data_take_about_as_much_as_in_redis(ours, real, call):
+    script = f"for i = 1, ARGV[1] do local text = ('x'):rep(i % 300) redis.call({call}) end"
+
+    def growth(client):
+        reset(client).eval(script, 0, 7000)
+        full = used(client)
+        client.flushall()
+        return full - used(client)
+
+    assert growth(ours) == pytest.approx(growth(real), rel=0.12)
+
+
+def test_frequently_used_keys_all_survive(client):
+    client.config_set("maxmemory-policy", "allkeys-lfu", "lfu-log-factor", 0, "lfu-decay-time", 0)
+    write(client, "hot", 1000, 1000)
+    write(client, "cold", 1000, 1000)
+    hot = [f"hot:{number}" for number in range(1000)]
+    for _ in range(10):
+        client.mget(hot)
+    client.config_set("maxmemory", used(client))
+    for begin in range(0, 6000, 10):
+        write(client, f"new:{begin}", 10, 1000)
+    assert client.exists(*hot) >= 995  # without the pool, about 860
+
+
+def test_time_above_the_limit_and_eviction_cycles_are_reported(client):
+    write(client, "key", 20_000)
+    client.config_set("latency-monitor-threshold", 1, "maxmemory-eviction-tenacity", 100)
+    client.config_set("maxmemory-policy", "allkeys-lru", "maxmemory", 1)
+    while (stats := client.info("stats"))["current_eviction_exceeded_time"] < 20:
+        pass
+    assert stats["total_eviction_exceeded_time"] >= stats["current_eviction_exceeded_time"]
+    assert stats["evicted_keys"] == 20_000
+    assert b"eviction-cycle" in [event for event, *_ in client.latency_latest()]
+    client.config_set("maxmemory", "1gb")
+    after = client.info("stats")
+    assert after["current_eviction_exceeded_time"] == 0
+    assert after["total_eviction_exceeded_time"] >= 20
+
+
+def test_nothing_is_evicted_inside_a_transaction(client):
+    write(client, "key", 100)
+    with client.pipeline() as transaction:
+        transaction.config_set("maxmemory-policy", "allkeys-random", "maxmemory", 1)
+        assert transaction.eval("return 1", 0).dbsize().execute()[-1] == 100
+    while client.dbsize():
+        pass
+
+
+# -- in a simulation -----------------------------------------------------------------------------
+
+
+def node_of(lab, handle=None):
+    return lab.place.running((handle or lab.find()).name)
+
+
+def assert_exact(node):
+    assert MemoryMeter(node.engine).measure() == recount(node.engine) > 0
+
+
+def test_eviction_goes_on_without_commands():
+    with SingleLab(config={"maxmemory-policy": "allkeys-lru"}) as lab:
+        write(lab.client(), "key", 3000)
+        lab.cli("CONFIG SET maxmemory 1")
+        lab.run_for(2)
+        assert not node_of(lab).engine.databases[0].values
+        assert 2000 <= lab.client().info("stats")["current_eviction_exceeded_time"] < 2100
+
+
+@pytest.mark.parametrize("appendonly", ["no", "yes"])
+def test_count_is_exact_after_scripts_transactions_expiry_and_loading(appendonly):
+    with SingleLab(config={"appendonly": appendonly, "enable-debug-command": "yes"}) as lab:
+        client = lab.client()
+        steps = [
+            lambda: client.eval(EVERY_TYPE, 0, "a"),
+            lambda: client.pipeline().eval(EVERY_TYPE, 0, "b").swapdb(0, 1).execute(),
+            lambda: client.config_set("maxmemory", "1gb", "maxmemory-policy", "allkeys-lfu"),
+            lambda: lab.run_for(20),
+            lambda: lab.cli("DEBUG POPULATE 50"),
+            lambda: lab.cli("DEBUG RELOAD"),
+            lambda: (client.swapdb(0, 1), client.eval(EVERY_TYPE, 0, "a"), client.save()),
+            lab.restart,
+        ]
+        for step in steps:
+            step()
+            assert_exact(node_of(lab))
+
+
+@pytest.mark.parametrize("load", ["disabled", "swapdb"])
+def test_count_is_exact_after_a_full_sync(load):
+    with ReplicationLab(replicas=1, config={"repl-diskless-load": load}) as lab:
+        master, (replica,) = lab.master, lab.replicas
+        lab.promote(replica)
+        lab.client(replica).eval(EVERY_TYPE, 0, "diverged")
+        assert_exact(node_of(lab, replica))
+        lab.client(master).eval(EVERY_TYPE, 0, "a")
+        lab.follow(replica, master)
+        lab.wait_until(lambda now: now.in_sync, 60)
+        assert_exact(node_of(lab, replica))
+        assert not lab.client(replica).exists("divergedlist")
+        lab.client(master).eval(EVERY_TYPE, 0, "a")
+        lab.run_for(1)
+        assert_exact(node_of(lab, replica))
+
+
+def test_count_is_exact_after_blocked_clients_are_served():
+    with SingleLab() as lab:
+        client, node = lab.client(), node_of(lab)
+        client.xgroup_create("stream", "group", mkstream=True)
+        lab.after(1, lambda: lab.client().xadd("stream", {"f": "v"}))
+        assert client.xreadgroup("group", "consumer", {"stream": ">"}, block=2000)
+        assert_exact(node)
+        lab.after(1, lambda: lab.client().rpush("list", "x" * 1000, "y"))
+        assert client.blmove("list", "other", 2)
+        assert_exact(node)
+
+
+def test_the_peak_includes_data_that_nobody_asked_about():
+    with SingleLab() as lab:
+        client = lab.client()
+        client.pipeline().set("large", b"x" * 3 * MB).flushall().execute()
+        assert client.info("memory")["used_memory_peak"] > 3 * MB
+
+
+def test_far_from_the_limit_requests_are_not_checked_one_by_one(monkeypatch):
+    with SingleLab(config={"maxmemory": "1gb"}) as lab:
+        client, eviction = lab.client(), node_of(lab).eviction
+        client.ping()
+        monkeypatch.setattr(eviction, "make_room", lambda *_: False)
+        assert client.set("alone", "x")
+        assert client.pipeline(transaction=False).set("a", 1).incr("a").execute() == [True, 2]
+        with pytest.raises(redis.OutOfMemoryError):
+            client.setrange("unbounded", 0, "x")
+
+
+def test_bounded_commands_stay_within_their_bound():
+    with SingleLab() as lab:
+        node = node_of(lab)
+        bounded = {name for name, entry in node.quick_commands.items() if is_bounded(entry)}
+    checked = 0
+    for case in read_cases():
+        c = Checked()
+        for call in case.calls:
+            before = c.meter.measure()
+            c.run(call.words)
+            if call.words[0].lower() in bounded:
+                checked += 1
+                # `has_room_for` holds back as much as is in use, of which 1000 bytes are little.
+                assert c.meter.measure() <= 2 * before + growth_bound([call.words]) + 1000, call
+    assert checked > 1000
