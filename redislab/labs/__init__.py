@@ -1,6 +1,7 @@
 """Topologies as objects: a lab starts nodes in a world and lets a reader watch and harm them.
 
-`base.py` is what every lab can do, `network.py` remembers cuts and delays, and `arguments.py` finds
+`base.py` is what every lab can do, with `timing.py` for time and `limits.py` for what is too much.
+`network.py` remembers cuts and delays, and `arguments.py` finds
 out which argument a slip meant. The labs are `single.py`, `replication.py`, `sentinel.py`,
 `cluster.py`, `ring.py`, `stack.py` and `caches.py`; `ringproxies.py` is what the two with proxies
 have in common, and `failover.py` what those have whose nodes replace each other. What a lab knows

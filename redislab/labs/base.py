@@ -7,15 +7,12 @@ fault of a scenario touches.
 
 from __future__ import annotations
 
-import traceback
 import weakref
-from abc import ABC, abstractmethod
-from collections.abc import Callable, Coroutine, Iterator, Mapping, Sequence
+from abc import abstractmethod
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from contextvars import copy_context
 from functools import partial
 from html import escape
-from inspect import iscoroutine
 from typing import TYPE_CHECKING, Any, Self, TypeVar, cast
 
 import redis
@@ -28,14 +25,16 @@ from redislab.labs.arguments import (
     WorldName,
     check_arguments,
     check_files,
-    check_moment,
     meant_node,
 )
 from redislab.labs.events import EventTable
+from redislab.labs.limits import MAX_NODES, check_benchmark, check_duration, check_nodes
 from redislab.labs.snapshot import NodeSnapshot, node_snapshot
 from redislab.labs.table import table_html
 from redislab.labs.talk import SILENCE_S, answer_once, exchange
-from redislab.worlds import make_world
+from redislab.labs.timing import LOOK_SECONDS as LOOK_SECONDS  # noqa: PLC0414
+from redislab.labs.timing import TimedLab
+from redislab.worlds import make_world, progress
 from redislab.worlds.base import (
     BOTH,
     CLIENT,
@@ -59,11 +58,9 @@ Named = NodeHandle | str
 
 # How long the lab waits for a node to tell about itself.
 ASK_SECONDS = 1.0
-# How often `wait_until` looks.
-LOOK_SECONDS = 0.05
 
 
-class Lab(ABC):
+class Lab(TimedLab):
     """Nodes in a world.
 
     A method that takes a node takes its name, such as "redis-1", or its handle, such as
@@ -214,98 +211,6 @@ class Lab(ABC):
         """Which servers its nodes are, each once."""
         kinds = dict.fromkeys(self._record.server_of(name) for name in self.nodes)
         return " and ".join(str(each) for each in kinds if each) or str(self.server)
-
-    # -- time ----------------------------------------------------------------------------------
-
-    @property
-    def now(self) -> float:
-        """Seconds since the lab began: virtual ones in "sim", real ones elsewhere."""
-        return self._record.now
-
-    def run(self, coroutine: Coroutine[Any, Any, T], timeout: float | None = None) -> T:
-        """Run a coroutine on the lab's loop, and return its result.
-
-        Raises:
-            TimeoutError: The coroutine was not done within `timeout` seconds of the lab's clock.
-        """
-        told: Any = coroutine
-        if not iscoroutine(told):
-            raise TypeError(f"run takes a coroutine, `lab.run(work())`, not {told!r}")
-        if self.closed:
-            coroutine.close()  # else Python complains that nobody has awaited it
-        return self._world.run(coroutine, timeout)
-
-    def run_for(self, seconds: float) -> None:
-        """Let this many seconds pass. "sim" takes only as long as its nodes have work to do."""
-        self._world.run_for(seconds)
-
-    def run_until(self, moment: float) -> None:
-        """Let time pass until the lab's clock shows a moment, in seconds since the lab began.
-
-        In "sim" the clock then shows exactly this moment, while adding a span to `now` may round.
-        """
-        check_moment(moment)
-        if moment > self.now:
-            self._world.run_until(moment)
-
-    def wait_until(
-        self, condition: Callable[[Any], bool], timeout: float, *, every: float = LOOK_SECONDS
-    ) -> Any:
-        """Let time pass until a condition holds, and return the snapshot for which it does.
-
-            lab.wait_until(lambda now: now.master.up, timeout=60)
-
-        Args:
-            condition: A function that takes a snapshot and returns whether to stop.
-            timeout: Seconds after which to give up.
-            every: Seconds between two snapshots.
-
-        Raises:
-            TimeoutError: The condition did not hold in time. The message shows the last snapshot.
-        """
-        told: Any = condition
-        if not callable(told):
-            raise TypeError(
-                f"condition is a function of a snapshot, `lambda now: now.master.up`, not {told!r}"
-            )
-        ends = self.now + check_span(timeout, "timeout")
-        while True:
-            snapshot = self.snapshot()
-            if condition(snapshot):
-                return snapshot
-            if self.now >= ends:
-                raise TimeoutError(
-                    f"the condition did not hold within {timeout:g} s; last seen: {snapshot}"
-                )
-            self.run_for(min(every, max(0.0, ends - self.now)))
-
-    def after(self, seconds: float, action: Callable[..., object], *args: Any) -> None:
-        """Call a function after some seconds: `lab.after(5, lab.pause, "redis-1")`.
-
-        The function may do whatever a cell may do, and may wait. In "sim" it is called while time
-        passes, in the middle of `run_for` for example. Elsewhere it runs in a thread. If it fails,
-        its traceback is printed.
-
-        Raises:
-            TypeError: The action is not a function; `lab.pause("redis-1")` is the result of a call.
-        """
-        told: Any = action
-        if not callable(told):
-            raise TypeError(
-                "after takes seconds, a function and its arguments,"
-                f" `lab.after(5, lab.pause, 'redis-1')`, not {told!r}"
-            )
-
-        def act() -> None:
-            try:
-                context.run(action, *args)
-            except Exception:
-                if not self.closed:  # else it was closed meanwhile
-                    traceback.print_exc()
-
-        # What is under way by then is none of its business.
-        context = copy_context()
-        self._world.put_off(seconds, act)
 
     # -- what can be done to nodes ---------------------------------------------------------------
 
@@ -486,6 +391,9 @@ class Lab(ABC):
             wait_s: Seconds to wait for the first byte.
             silence_s: Seconds of silence after which the reply counts as complete.
         """
+        check_duration(silence_s, "silence_s")
+        if wait_s is not None:
+            check_span(wait_s, "wait_s")
         return self.run(exchange(self.find(self._one(node)), data, wait_s, silence_s))
 
     def measure(
@@ -510,9 +418,9 @@ class Lab(ABC):
 
         host, port = self._world.direct(self._one(node))
         where: dict[str, Any] = {"host": host, "port": port, "password": self._password}
-        settings = benchmark.settings_for(test, **(where | options))
+        settings = check_benchmark(benchmark.settings_for(test, **(where | options)))
         if self.world == "sim":
-            return self._world.run(benchmark.coroutine(settings))
+            return self.run(benchmark.coroutine(settings))
         return benchmark.run(settings)
 
     def benchmark(self, *words: str, node: Named | None = None) -> str:
@@ -537,12 +445,23 @@ class Lab(ABC):
     def _making(self) -> Iterator[None]:
         """Several nodes are started in here: a lab that does not come about leaves nothing."""
         try:
-            yield
+            with progress.Progress(self._describe_start):
+                yield
         except BaseException:
             self.close()
             raise
 
+    def _describe_start(self) -> str:
+        name = type(self).__name__
+        return f"starting {name}, {len(self.nodes)} nodes up, {self.now:.1f} s of lab time"
+
+    def _check_room(self, limit: int = MAX_NODES) -> None:
+        """Raise ValueError if one more node would be too many."""
+        states = [self._world.state(name) for name in self.nodes]
+        check_nodes(1 + sum(state in {"running", "paused"} for state in states), limit)
+
     def _start(self, spec: NodeSpec) -> NodeHandle:
+        progress.tick()
         try:
             return self._world.start(spec)
         except BaseException:

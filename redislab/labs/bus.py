@@ -22,6 +22,7 @@ from typing import Any
 
 from redislab.labs.base import Lab
 from redislab.labs.gossip import Detection, Traffic
+from redislab.labs.limits import MAX_CLUSTER_NODES, check_amount, check_duration
 from redislab.worlds.base import OBSERVER, NodeSpec
 from redislab.worlds.ports import BUS_PORT_OFFSET, LOCALHOST, free_port
 from redislab.worlds.redis import RedisWorld
@@ -183,7 +184,7 @@ class BusLab(Lab):
     """A Redis Cluster of real servers, all of them masters.
 
     Args:
-        nodes: The number of servers.
+        nodes: The number of servers, at most 120.
         timeout: `cluster-node-timeout`, in seconds.
         metered: Counts the messages and bytes on the cluster bus.
         seed: The source of the servers' ids.
@@ -198,6 +199,8 @@ class BusLab(Lab):
     def __init__(
         self, nodes: int = 6, timeout: float = 15.0, *, metered: bool = False, seed: int = 0
     ) -> None:
+        check_amount(nodes, "nodes", MAX_CLUSTER_NODES)
+        check_duration(timeout, "timeout")
         super().__init__("redis", seed)
         self.timeout = timeout
         self._founders = nodes

@@ -69,8 +69,9 @@ class CacheLab(Lab):
         directives = directives_of(config)
         password = directives.get("requirepass") or None
         super().__init__(world, seed, password=password, **options)
-        for number in range(1, caches + 1):
-            self._start(NodeSpec(f"cache-{number}", directives))
+        with self._making():
+            for number in range(1, caches + 1):
+                self._start(NodeSpec(f"cache-{number}", directives))
 
     @property
     def caches(self) -> list[NodeHandle]:

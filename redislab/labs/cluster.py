@@ -16,6 +16,7 @@ from redislab.labs.clusterevents import event_in
 from redislab.labs.clusterstate import ClusterSnapshot, Member, Sight, read_sights
 from redislab.labs.clusterwriter import ClusterWriter, reigns_over
 from redislab.labs.failover import FailoverLab
+from redislab.labs.limits import MAX_CLUSTER_NODES, check_nodes
 from redislab.labs.network import Which, is_real
 from redislab.labs.scenarios.kinds import CLUSTER
 from redislab.labs.scenarios.reading import number
@@ -52,7 +53,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
 
     Args:
         masters: The number of masters, 1 to 50. With fewer than three, no replica can be elected.
-        replicas: The number of replicas of each master.
+        replicas: The number of replicas of each master. A cluster has at most 120 nodes.
         world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
             runs the real programs.
         seed: The source of everything that is left to chance.
@@ -106,6 +107,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             directives |= {"requirepass": password, "masterauth": password}
         self._directives = directives | dict(config or {})
         with self._making():
+            check_nodes(masters * (1 + replicas), MAX_CLUSTER_NODES)
             for place in range(masters * (1 + replicas)):
                 self._add(real=is_real(real_servers, place))
             if ready:
@@ -499,6 +501,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         self._until_settled()
 
     def _join(self, now: ClusterSnapshot, *, real: bool | None) -> NodeHandle:
+        self._check_room(MAX_CLUSTER_NODES)
         friend = self.nodes[plans.friend_for_newcomer(now)]
         handle = self._add(real=real)
         self.tell(handle, "MEET", friend.host, friend.port)

@@ -6,7 +6,13 @@ would run for hours or never return. It is refused before any work is done.
 
 from __future__ import annotations
 
+from numbers import Real
+from typing import TYPE_CHECKING
+
 from redislab.worlds.base import check_span
+
+if TYPE_CHECKING:
+    from redislab.benchmark.settings import Settings
 
 MAX_RUN_SECONDS = 30 * 24 * 3600.0
 """The most time that one call lets pass: 30 days."""
@@ -14,6 +20,16 @@ MAX_NODES = 500
 """The most nodes in one lab: servers, Sentinels and proxies together."""
 MAX_CLUSTER_NODES = 120
 """The most nodes in a cluster, where every node gossips with every other one."""
+MAX_HELLOS = 150_000
+"""The most for servers x Sentinels x Sentinels: each Sentinel greets each other on each server."""
+MAX_REQUESTS = 100_000_000
+"""The most requests that one call sends."""
+MAX_KEYS = 10_000_000
+"""The most keys that a load keeps in a list, and the most requests in a pipeline."""
+MAX_CONNECTIONS = 65_535
+"""The most connections of a benchmark."""
+MAX_VALUE_BYTES = 256 * 1024 * 1024
+"""The largest value that a lab generates."""
 
 
 def check_duration(seconds: float, name: str = "seconds") -> float:
@@ -24,3 +40,40 @@ def check_duration(seconds: float, name: str = "seconds") -> float:
             " through every second of it"
         )
     return float(seconds)
+
+
+def check_nodes(count: int, limit: int = MAX_NODES) -> None:
+    """Raise ValueError if a lab would have more nodes than its limit."""
+    if count > limit:
+        raise ValueError(
+            f"that makes {count:,} nodes, and this kind of lab has at most {limit:,}: use fewer"
+        )
+
+
+def check_sentinels(servers: int, sentinels: int) -> None:
+    """Raise ValueError if so many Sentinels on so many servers exchange too many messages."""
+    hellos = servers * sentinels**2
+    if hellos > MAX_HELLOS:
+        raise ValueError(
+            f"{sentinels} Sentinels on {servers} servers exchange {hellos:,} hello messages every"
+            f" two seconds, and a lab handles at most {MAX_HELLOS:,}: use fewer Sentinels"
+        )
+
+
+def check_amount(amount: object, name: str, limit: float) -> None:
+    """Raise ValueError unless an amount is a number from zero to its limit."""
+    if not isinstance(amount, Real) or amount < 0 or not amount <= limit:
+        raise ValueError(f"{name} is at least 0 and at most {limit:,}, not {amount!r}")
+
+
+def check_benchmark(settings: Settings) -> Settings:
+    """Return the settings of a load; raises ValueError if it would not end."""
+    check_amount(settings.clients, "clients", MAX_CONNECTIONS)
+    check_amount(settings.pipeline, "pipeline", MAX_KEYS)
+    if settings.duration_s is not None:
+        check_duration(settings.duration_s, "duration_s")
+    elif settings.requests is not None:
+        check_amount(settings.requests, "requests", MAX_REQUESTS)
+        if settings.rate is not None:
+            check_duration(settings.requests / settings.rate, "requests / rate")
+    return settings

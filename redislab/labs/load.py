@@ -18,6 +18,7 @@ from typing import TYPE_CHECKING, Any, Literal
 
 import redis
 
+from redislab.labs.limits import MAX_KEYS
 from redislab.labs.numbered import values_of
 from redislab.worlds.base import CLIENT
 from redislab.worlds.tasks import end_task
@@ -303,6 +304,8 @@ def listed(keys: Iterable[str] | int | None) -> list[str] | None:
     if keys is None:
         return None
     if isinstance(keys, int):
+        if keys > MAX_KEYS:
+            raise ValueError(f"keys is at most {MAX_KEYS:,}, not {keys:,}")
         found = [f"key:{number}" for number in range(keys)]
     elif isinstance(keys, str | bytes) or not isinstance(keys, Iterable):
         raise TypeError(f"keys are a list of them, or how many there are, not {keys!r}")

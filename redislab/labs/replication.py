@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from asyncio import gather
 from collections.abc import Callable, Mapping
 from concurrent.futures import ThreadPoolExecutor
@@ -13,6 +14,7 @@ import redis
 
 from redislab.labs.arguments import WorldName, WorldOptions, check_writable, directives_of
 from redislab.labs.base import Named
+from redislab.labs.limits import MAX_REQUESTS, MAX_VALUE_BYTES, check_amount, check_duration
 from redislab.labs.network import Which, check_following, is_real
 from redislab.labs.refusals import refusal
 from redislab.labs.router import Router
@@ -32,6 +34,8 @@ _SYNC_SECONDS = 30.0
 # How finely `write_for` spreads its writes.
 _STEP_SECONDS = 0.1
 KEYS_MAX = 100_000_000
+# What a SET of `write_for` has besides its value, roughly.
+_SET_OVERHEAD_BYTES = 40
 NO_MASTER = "No master is running, so writes fail. Restart or resume the master."
 
 
@@ -212,6 +216,7 @@ class ReplicationLab(RecordedLab):
         """
         master = self.master if of is None else self.find(of)
         where = {"replicaof": f"{master.host} {master.port}"}
+        self._check_room()
         with self.done("add_replica", master.name):
             handle = self._start(NodeSpec(config=self._directives | where))
         check_following(self, handle, master)
@@ -281,7 +286,13 @@ class ReplicationLab(RecordedLab):
             redis.ConnectionError: The master does not answer.
             LookupError: There is no master.
         """
-        check_span(seconds)
+        running = self._running_for(seconds)
+        check_amount(value_bytes, "value_bytes", MAX_VALUE_BYTES)
+        check_amount(bytes_per_second, "bytes_per_second", sys.maxsize)
+        writes = seconds * bytes_per_second / (value_bytes + _SET_OVERHEAD_BYTES)
+        check_amount(writes, "the number of writes", MAX_REQUESTS)
+        if seconds > check_span(step, "step") * MAX_REQUESTS or not step:
+            raise ValueError(f"step is too short: at most {MAX_REQUESTS:,} steps fit in one call")
         whole(keys, "keys", 1, KEYS_MAX)
         told: dict[str, Any] = {
             "seconds": seconds,
@@ -290,7 +301,8 @@ class ReplicationLab(RecordedLab):
             "keys": keys,
             "step": step,
         }
-        with self.doing("write_for", "", options=unusual(self.write_for, told)), whole_thing():
+        options = unusual(self.write_for, told)
+        with running, self.doing("write_for", "", options=options), whole_thing():
             return self._write_for(on_step=on_step, **told)
 
     def _write_for(
@@ -364,6 +376,7 @@ class ReplicationLab(RecordedLab):
         Raises:
             TimeoutError: The replicas did not follow in time.
         """
+        check_duration(timeout, "timeout")
         self.heal()
         for name in self.nodes:
             state = self._world.state(name)

@@ -10,6 +10,8 @@ from typing import TYPE_CHECKING
 
 import redis
 
+from redislab.labs.limits import check_benchmark
+
 if TYPE_CHECKING:
     from redislab.labs.base import Lab
 
@@ -49,6 +51,8 @@ def _virtual(lab: Lab, node: str, words: Sequence[str], password: str | None) ->
         told = client.config_get("save", "appendonly")
         config = ServerConfig(told["save"], told["appendonly"])
     try:
-        return virtual(words, config, lambda settings: lab.place.run(benchmark.coroutine(settings)))
+        return virtual(
+            words, config, lambda settings: lab.run(benchmark.coroutine(check_benchmark(settings)))
+        )
     except (benchmark.BenchmarkError, ValueError) as refusal:
         raise RuntimeError(str(refusal)) from None

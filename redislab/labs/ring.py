@@ -208,6 +208,7 @@ class RingLab(ProxyLab):
             ValueError: The weight is not valid.
         """
         check_weight(weight)
+        self._check_room()
         with self.done("add_shard", weight=weight):
             name, server = self._shard(self._world.start, weight)
             servers = {**self._pool.servers, name: server}

@@ -14,7 +14,6 @@ import redis.asyncio
 from redis.asyncio.retry import Retry as AsyncRetry
 from redis.backoff import NoBackoff
 
-from redislab.labs.arguments import check_moment
 from redislab.labs.base import ASK_SECONDS, Named
 from redislab.labs.events import EventTable
 from redislab.labs.load import CLIENTS_MAX, KINDS, Kind, Load, listed
@@ -32,7 +31,6 @@ from redislab.worlds.base import (
     Event,
     NodeHandle,
     check_rate,
-    check_span,
     host_name,
 )
 from redislab.worlds.proxies import CLIENT_OPTIONS, refusal, stats_port
@@ -279,21 +277,21 @@ class ProxyLab(RecordedLab):
 
     def run_for(self, seconds: float) -> None:
         """Let time pass; see `Lab.run_for`."""
-        check_span(seconds)
-        ends = self.now + seconds
-        while self._ejects and seconds > _LOOK_SECONDS:
-            super().run_for(_LOOK_SECONDS)
-            self.ask()
-            seconds = ends - self.now
-        super().run_for(max(0.0, seconds))
+        with self._running_for(seconds):
+            ends = self.now + seconds
+            while self._ejects and seconds > _LOOK_SECONDS:
+                super().run_for(_LOOK_SECONDS)
+                self.ask()
+                seconds = ends - self.now
+            super().run_for(max(0.0, seconds))
 
     def run_until(self, moment: float) -> None:
         """Let time pass until the lab's clock shows a moment; see `Lab.run_until`."""
-        check_moment(moment)
-        while self._ejects and moment - self.now > _LOOK_SECONDS:
-            super().run_for(_LOOK_SECONDS)
-            self.ask()
-        super().run_until(moment)
+        with self._running_until(moment):
+            while self._ejects and moment - self.now > _LOOK_SECONDS:
+                super().run_for(_LOOK_SECONDS)
+                self.ask()
+            super().run_until(moment)
 
     def scenario(self) -> Scenario:
         """How it was made, and what was done to it so far; see `RecordedLab.scenario`."""

@@ -28,6 +28,7 @@ from redislab.labs.arguments import (
     warn,
 )
 from redislab.labs.base import Named
+from redislab.labs.limits import check_nodes, check_sentinels
 from redislab.labs.ringpool import PoolSetup
 from redislab.labs.ringproxies import ProxyLab, text_of
 from redislab.labs.scenarios.kinds import STACK
@@ -63,7 +64,7 @@ class StackLab(ProxyLab):
     Args:
         proxies: The number of proxies, 1 to 50.
         shards: The number of shards, 1 to 50.
-        replicas: The number of replicas of each master, 0 to 50.
+        replicas: The number of replicas of each master, 0 to 50. A lab has at most 500 nodes.
         sentinels: The number of Sentinels, 1 to 50. All of them watch all masters.
         quorum: The number of Sentinels that have to agree that a master is down.
         down_after_ms: Milliseconds without a valid reply after which a Sentinel takes a node to be
@@ -150,6 +151,9 @@ class StackLab(ProxyLab):
         self._members: dict[str, list[NodeHandle]] = {}
         self._pools: dict[str, PoolSetup] = {}
         with self._making():
+            servers = shards * (1 + replicas)
+            check_nodes(servers + proxies + sentinels)
+            check_sentinels(servers, sentinels)
             self._start_servers(shards, replicas, directives_of(config))
             pool = PoolSetup(
                 {name: self._server_of(name, each[0]) for name, each in self._members.items()},

@@ -9,6 +9,9 @@ In the real worlds `ports.py` draws ports that no connection of another program 
 and `routes.py` tells how hosts find each other. A fault gets between two of them through a
 `relay.py`. `proxies.py` and `clusters.py` have what only those need. `provided.py` runs functions
 of a lab as programs of its nodes, and `floating.py` is an address that moves between hosts.
+
+`clock.py` puts a user's `time` and `datetime` on a lab's clock, and `progress.py` reports on long
+runs.
 """
 
 from __future__ import annotations

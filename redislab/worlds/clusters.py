@@ -2,13 +2,14 @@
 
 Apart from its connections, the blocking client sleeps between its tries, and moves subscriptions to
 shard channels in a thread. In a simulation the first would let no time pass, and the second would
-run the loop beside whoever runs it already. There it gets a subclass that does neither. Nothing in
-redis-py itself is changed, so other clients of the process are as they were.
+run the loop beside whoever runs it already. There it gets a subclass that does neither. Other
+clients of the process are not affected.
 
 From redis-py 8.2 on, both clients also limit how often they refresh their slot map. They get the
 world's clock for that, because by the wall clock a simulated failover is over before one is due.
 And they pick nodes at random. They get a seeded source for that, or one seed would have many
-histories.
+histories. `Lab.clock` cannot do either job: it has no random source, and it belongs to a thread,
+while these belong to one client.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ import asyncio
 import time
 from collections.abc import Mapping
 from random import Random
-from types import FunctionType, MethodType, SimpleNamespace
+from types import MethodType, SimpleNamespace
 from typing import Any
 
 import redis
@@ -26,6 +27,8 @@ from redis.cluster import ClusterPipeline, ClusterPubSub, PipelineStrategy, Redi
 from redis.connection import ConnectionPool
 from redis.retry import Retry
 
+from redislab.worlds.rebinding import methods_with_globals, subclass_with_globals, with_globals
+from redislab.worlds.sim.blocking import time_module
 from redislab.worlds.sim.client import Driver, SeededBackoff, SimConnection, SimRetry
 
 # `RedisCluster` gives these to its connections itself.
@@ -60,9 +63,13 @@ def cluster_client(
     url = f"redis://{host}:{port}"
     if not issubclass(connection, SimConnection):
         return RedisCluster.from_url(url, connection_pool_class=Pool, retry=retry, **plain)
-    client: Any = _simulated(connection.driver).from_url(url, connection_pool_class=Pool, **plain)
-    _adapt_manager(client.nodes_manager, _clock(connection.driver), connection.driver.random)
-    backoff = SeededBackoff(connection.driver.random)
+    client: Any = _simulated(connection.sim_driver).from_url(
+        url, connection_pool_class=Pool, **plain
+    )
+    _adapt_manager(
+        client.nodes_manager, time_module(connection.sim_driver), connection.sim_driver.random
+    )
+    backoff = SeededBackoff(connection.sim_driver.random)
     client.set_retry(retry or Retry(backoff, client.retry.get_retries()))
     return client
 
@@ -77,7 +84,7 @@ def async_cluster_client(
     """The same for asyncio, whose client has no argument for the class."""
     random = Random(f"cluster client/{seed}")
     client = redis.asyncio.RedisCluster(host, port, **options)
-    for name, method in _methods_seeing(type(client), random=random).items():
+    for name, method in methods_with_globals(type(client), random=random).items():
         setattr(client, name, MethodType(method, client))  # callers get the stock class
     client.connection_kwargs["connection_class"] = connection
     for node in client.nodes_manager.startup_nodes.values():
@@ -95,33 +102,10 @@ class _SimPubSub(ClusterPubSub):
             self.reinitialize_shard_subscriptions()  # type: ignore[no-untyped-call]
 
 
-def _clock(driver: Driver) -> SimpleNamespace:
-    """A stand-in for the module `time` that reads and waits in virtual time."""
-
-    def sleep(seconds: float) -> None:
-        driver.wait(lambda: False, seconds)
-
-    return SimpleNamespace(**vars(time) | {"sleep": sleep, "monotonic": driver.loop.time})
-
-
-def _with_modules(base: type, **modules: object) -> Any:
-    """A subclass whose methods use these stand-ins in place of the modules of the same names."""
-    return type(base.__name__, (base,), {"__slots__": (), **_methods_seeing(base, **modules)})
-
-
-def _methods_seeing(base: type, **modules: object) -> dict[str, Any]:
-    """Copies of the methods of a class that use any of these modules, by name."""
-    return {
-        name: _seeing(method, **modules)
-        for name, method in vars(base).items()
-        if isinstance(method, FunctionType) and modules.keys() & method.__code__.co_names
-    }
-
-
 def _adapt_manager(manager: Any, clock: SimpleNamespace, random: Random) -> None:
     """Make a client's `NodesManager` time its refreshes by `clock` and pick nodes by `random`."""
     for part in (manager, manager.read_load_balancer):
-        part.__class__ = _with_modules(type(part), time=clock, random=random)
+        part.__class__ = subclass_with_globals(type(part), time=clock, random=random)
     # The blocking client has made its first refresh by the wall clock.
     if getattr(manager, "_last_refresh_at", None) is not None:
         manager._last_refresh_at, manager._refresh_due_at = clock.monotonic(), None
@@ -129,32 +113,26 @@ def _adapt_manager(manager: Any, clock: SimpleNamespace, random: Random) -> None
 
 def _simulated(driver: Driver) -> type[RedisCluster]:
     """The class of a blocking client that waits in virtual time."""
-    clock = _clock(driver)
+    clock = time_module(driver)
 
     class SimPipeline(ClusterPipeline):
         """It sends by itself what has failed in a batch."""
 
-        __init__ = _seeing(
-            ClusterPipeline.__init__, PipelineStrategy=_with_modules(PipelineStrategy, time=clock)
+        __init__ = with_globals(
+            ClusterPipeline.__init__,
+            PipelineStrategy=subclass_with_globals(PipelineStrategy, time=clock),
         )
-        _execute_command = _seeing(ClusterPipeline._execute_command, time=clock)
+        _execute_command = with_globals(ClusterPipeline._execute_command, time=clock)
 
-    class SimCluster(_with_modules(RedisCluster, time=clock, random=driver.random)):  # type: ignore[misc]
+    class SimCluster(subclass_with_globals(RedisCluster, time=clock, random=driver.random)):  # type: ignore[misc]
         """redis-py's own code, with another clock."""
 
-        pipeline = _seeing(RedisCluster.pipeline, ClusterPipeline=SimPipeline)
-        pubsub = _seeing(RedisCluster.pubsub, ClusterPubSub=_SimPubSub)
+        sim_driver = driver
+        pipeline = with_globals(RedisCluster.pipeline, ClusterPipeline=SimPipeline)
+        pubsub = with_globals(RedisCluster.pubsub, ClusterPubSub=_SimPubSub)
 
         def set_retry(self, retry: Retry) -> None:
             """Transactions wait as this says."""
             self.retry = SimRetry(driver, retry._backoff, retry._retries, retry._supported_errors)
 
     return SimCluster
-
-
-def _seeing(function: Any, **names: object) -> Any:
-    """A copy of a function, for which some global names mean other things."""
-    seen = function.__globals__ | names
-    copy = FunctionType(function.__code__, seen, None, function.__defaults__, function.__closure__)
-    copy.__kwdefaults__ = function.__kwdefaults__
-    return copy

@@ -27,6 +27,7 @@ import redis.asyncio
 from redis.backoff import ExponentialWithJitterBackoff
 from redis.retry import Retry
 
+from redislab.worlds import progress
 from redislab.worlds.background import CLOSE_SECONDS_MAX, Background, Owner
 from redislab.worlds.base import (
     CLIENT,
@@ -442,7 +443,7 @@ class RealWorld(CommonWorld[RealNode]):
 
     def run_for(self, seconds: float) -> None:
         """Let that much time pass; raises RuntimeError as soon as the world is closed."""
-        if self._is_over.wait(check_span(seconds)):
+        if progress.wait(self._is_over, check_span(seconds)):
             raise RuntimeError("the lab is closed")
 
     def run_until(self, moment: float) -> None:

@@ -1,7 +1,9 @@
 """Chapter 1's lab inside Pyodide: its last expression is what the test reads."""
 
 import asyncio
+import datetime as dt
 import json
+from time import sleep
 
 from redislab import SingleLab
 from redislab.worlds.sim import Faults, Work
@@ -39,5 +41,11 @@ with SingleLab(world="sim", seed=7) as lab:
 near = Faults(latency_seconds=20e-6, jitter_seconds=5e-6)
 with SingleLab(world="sim", seed=7, work=Work(), faults=near) as lab:
     result["report"] = lab.benchmark("-t", "get", "-n", "2000", "-q")[:7]
+
+with SingleLab(world="sim") as lab, lab.clock():
+    sleep(60)
+    lab.client().lock("job", timeout=2).acquire()
+    lab.client().lock("job").acquire()
+    result["clock"] = dt.datetime.now(dt.UTC).isoformat(timespec="seconds")
 
 json.dumps(result)

@@ -68,4 +68,5 @@ def test_the_first_chapters_lab_runs_in_pyodide(pyodide, wheels):
         "events": ["start", "kill", "start"],
         "running": True,
         "report": "GET: 52",
+        "clock": "2025-01-01T00:01:02+00:00",
     }

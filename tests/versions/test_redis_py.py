@@ -21,6 +21,18 @@ from redislab import SentinelLab
 with SentinelLab() as lab:
     assert lab.client().mget(["a", "b"]) == [None, None]
 """,
+    "waits in virtual time": """
+from redislab import ClusterLab, SentinelLab
+
+for make in (ClusterLab, SentinelLab):
+    with make() as lab:
+        client, other, began = lab.client(health_check_interval=1), lab.async_client(), lab.now
+        assert client.lock("job", timeout=2).acquire()
+        assert client.lock("job", timeout=2).acquire(blocking_timeout=4)
+        assert lab.run(other.lock("job").acquire(blocking_timeout=4))
+        assert client.pubsub().get_message(timeout=3) is None
+        assert round(lab.now - began) == 7
+""",
     "a blocking Retry for an asyncio client": """
 from redis.backoff import ConstantBackoff
 from redis.retry import Retry

@@ -9,13 +9,14 @@ Three habits of redis-py touch the wall clock or the machine, and are given anot
 polls a file descriptor before it reuses a connection, it sleeps between its retries, and it draws
 the length of that sleep from the global random source. And it packs and parses with hiredis where
 that is installed; here it uses its own Python code, so that the messages of a run do not depend on
-what is installed.
+what is installed. Waits above the connection, such as a lock's, are in `blocking.py`.
 """
 
 from __future__ import annotations
 
 import asyncio
 import errno
+import math
 from collections.abc import Callable, Iterable
 from contextvars import Context
 from random import Random
@@ -27,9 +28,11 @@ from redis.backoff import AbstractBackoff
 from redis.connection import Connection, PythonRespSerializer
 from redis.retry import Retry
 
+from redislab.worlds import progress
 from redislab.worlds.base import CLIENT_RETRIES
 from redislab.worlds.forks import Origin
 from redislab.worlds.retries import set_async_retry
+from redislab.worlds.sim import blocking
 from redislab.worlds.sim.errors import os_error
 from redislab.worlds.sim.hosts import CURRENT, Process
 from redislab.worlds.sim.loop import SimLoop
@@ -43,6 +46,10 @@ RETRY_SECONDS_MAX = 1.0
 POLL_SECONDS = 0.000_1
 RECEIVE_BYTES = 64 * 1024
 _NO_WAIT = -1.0
+# A wait of more virtual seconds than this may take long enough to show its progress.
+_LONG_WAIT_SECONDS = 60.0
+# And a timeout of more than a year stands for none.
+_ENDLESS_SECONDS = 365 * 24 * 3600.0
 _OUTSIDE = (
     "an asyncio client of a simulation connects only within lab.run; a RedisCluster begins a"
     " transaction in a thread of its own unless `await client.initialize()` comes first"
@@ -64,6 +71,7 @@ class Driver:
         self._process = process
         self._origin = Origin()
         self._waiting = 0  # how many calls of `wait` are under way
+        blocking.install()
 
     def context(self) -> Context:
         """A context in which code belongs to the host."""
@@ -75,10 +83,22 @@ class Driver:
         Whatever makes it ready calls `wake`. Raises RuntimeError in a process that was forked.
         """
         self._origin.check()
+        with self.loop.one_thread:
+            if seconds is not None and seconds <= _LONG_WAIT_SECONDS:
+                self._run_until(ready, seconds)
+                return
+            with progress.timed("a client is waiting", self.loop.time, seconds):
+                self._run_until(ready, seconds)
+
+    def sleep(self, seconds: float, ready: Callable[[], bool] = lambda: False) -> None:
+        """Let time pass, or less of it if `ready()`. Even 0 takes a moment, so polling ends."""
+        self.wait(ready, seconds or POLL_SECONDS)
+
+    def _run_until(self, ready: Callable[[], bool], seconds: float | None) -> None:
         loop = self.loop
         horizon = loop._horizon
         timer = None
-        if seconds is None:
+        if seconds is None or not seconds <= _ENDLESS_SECONDS:
             loop._horizon = loop.now + loop.patience_seconds
         else:
             timer = loop.kernel_timer(loop.now + seconds, self._over, None)
@@ -185,7 +205,8 @@ class BlockingSocket:
         """Send bytes; waits while the other side reads more slowly than this one writes."""
         if self._closed or self._transport.is_closing():
             raise os_error(BrokenPipeError, errno.EPIPE)
-        self._transport.write(data)
+        with self._driver.loop.one_thread:
+            self._transport.write(data)
         if not self._inbox.writable:
             self._driver.wait(lambda: self._inbox.writable, self._timeout)
             if not self._inbox.writable:
@@ -219,15 +240,16 @@ class BlockingSocket:
         driver = self._driver
         loop = driver.loop
         loop._check_closed()  # before there is a coroutine that nobody would wait for
-        task = loop.create_task(
-            loop.create_connection(lambda: self._inbox, host, port), context=driver.context()
-        )
-        task.add_done_callback(lambda _: driver.wake())
-        try:
-            driver.wait(task.done, self._timeout)
-        finally:
-            if not task.done():
-                task.cancel()
+        with loop.one_thread:
+            task = loop.create_task(
+                loop.create_connection(lambda: self._inbox, host, port), context=driver.context()
+            )
+            task.add_done_callback(lambda _: driver.wake())
+            try:
+                driver.wait(task.done, self._timeout)
+            finally:
+                if not task.done():
+                    task.cancel()
         if not task.done():
             raise TimeoutError("timed out")
         return task.result()[0]
@@ -236,13 +258,24 @@ class BlockingSocket:
 class SimConnection(Connection):
     """redis-py's connection over a `BlockingSocket`."""
 
-    driver: Driver
+    sim_driver: Driver
 
     def __init__(self, *, parser_class: type | None = None, **options: Any) -> None:
         # The default is RESP2 in redis-py 7, and RESP3 from 8 on.
         protocol = options.get("protocol") or vars(redis.connection)["DEFAULT_RESP_VERSION"]
         parser = _RESP3Parser if protocol in {3, "3"} else _RESP2Parser
         super().__init__(parser_class=parser, **options)  # type: ignore[no-untyped-call]
+
+    @property  # type: ignore[override]
+    def next_health_check(self) -> float:
+        """Whether a health check is due in virtual time; redis-py compares it to the wall clock."""
+        return -math.inf if self.sim_driver.loop.now > self._health_check_at else math.inf
+
+    @next_health_check.setter
+    def next_health_check(self, moment: float) -> None:
+        # redis-py sets 0 for "at once", and otherwise one interval from now.
+        later = self.sim_driver.loop.now + self.health_check_interval
+        self._health_check_at = later if moment > 0 else -math.inf
 
     def can_read(self, timeout: float = _NO_WAIT) -> bool:
         """Whether something can be read, within `timeout` virtual seconds.
@@ -256,7 +289,7 @@ class SimConnection(Connection):
         return bool(super().can_read(timeout if waits else 0))
 
     def _connect(self) -> BlockingSocket:
-        sock = BlockingSocket(self.driver, self.host, self.port, self.socket_connect_timeout)
+        sock = BlockingSocket(self.sim_driver, self.host, self.port, self.socket_connect_timeout)
         sock.settimeout(self.socket_timeout)
         return sock
 
@@ -327,7 +360,7 @@ def blocking_connections(driver: Driver, options: dict[str, Any]) -> type[SimCon
     """The class of a blocking client's connections, which run the simulation."""
     retry: Retry = options.pop("retry", None) or Retry(SeededBackoff(driver.random), CLIENT_RETRIES)
     options["retry"] = SimRetry(driver, retry._backoff, retry._retries, retry._supported_errors)
-    return type("SimConnection", (SimConnection,), {"driver": driver})
+    return type("SimConnection", (SimConnection,), {"sim_driver": driver})
 
 
 def asyncio_connections(
@@ -335,9 +368,8 @@ def asyncio_connections(
 ) -> type[redis.asyncio.Connection]:
     """The same for asyncio; `elsewhere` when they begin on another host than their caller's."""
     set_async_retry(options, SeededBackoff(driver.random))
-    if elsewhere:
-        return type("SimAsyncConnection", (_AsyncConnection,), {"driver": driver})
-    return _ConfinedConnection
+    base = _AsyncConnection if elsewhere else _ConfinedConnection
+    return type("SimAsyncConnection", (base,), {"sim_driver": driver})
 
 
 class _ConfinedConnection(redis.asyncio.Connection):
@@ -352,10 +384,10 @@ class _ConfinedConnection(redis.asyncio.Connection):
 class _AsyncConnection(_ConfinedConnection):
     """redis-py's asyncio connection, made on a host of its own."""
 
-    driver: Driver
+    sim_driver: Driver
 
     async def _connect(self) -> None:
-        process = self.driver.context()[CURRENT]
+        process = self.sim_driver.context()[CURRENT]
         before = CURRENT.set(process)
         try:
             await super()._connect()

@@ -27,14 +27,17 @@ from asyncio import events, tasks
 from collections import deque
 from collections.abc import Awaitable, Callable, Coroutine, Generator
 from contextvars import Context
+from random import Random
 from typing import TYPE_CHECKING, Any, TypeVar, cast
 from weakref import WeakKeyDictionary
 
+from redislab.worlds import progress
 from redislab.worlds.sim.faults import Faults
 from redislab.worlds.sim.hosts import CURRENT, Process
 from redislab.worlds.sim.interrupt import InterruptBetweenEvents
 from redislab.worlds.sim.journal import Journal
 from redislab.worlds.sim.network import Network
+from redislab.worlds.sim.threads import THREADS_ADVICE, OneThread
 from redislab.worlds.sim.waits import who_waits
 
 if TYPE_CHECKING:
@@ -52,6 +55,8 @@ ROUNDS_HOPELESS = 1_000_000
 PATIENCE_SECONDS = 24 * 3600.0
 # Cancelled timers are swept out when there are this many of them, and more than half.
 CANCELLED_MAX = 64
+# After so many timers the progress of a long run is updated.
+TICK_TIMERS = 256
 
 # When it is due, the order in which it was scheduled, and either a handle of asyncio's or a
 # callback of the network's own with its one argument, which belongs to no process.
@@ -100,6 +105,13 @@ class SimLoop(asyncio.BaseEventLoop):
             WeakKeyDictionary()
         )
         self._tasks_made = 0
+        self._until_tick = TICK_TIMERS
+        self._in_executor = False
+        # Held by the thread that runs the simulation or sends into it.
+        self.one_thread = OneThread()
+        # The tasks that wait for a redis-py lock that won't expire, and the source of lock tokens.
+        self.stuck_on_locks: set[asyncio.Task[Any] | None] = set()
+        self.tokens = Random(f"lock tokens/{seed}")
         # A context that belongs to no process.
         self.kernel = Context()
         # What is to be done as soon as the run that is under way stands still.
@@ -196,6 +208,13 @@ class SimLoop(asyncio.BaseEventLoop):
 
     def check_idle(self) -> None:
         """Raises RuntimeError if this loop is running: nobody can wait for it from within."""
+        self.one_thread.check()
+        if self._in_executor:
+            raise RuntimeError(
+                "the world 'sim' has no threads: it runs a function of `to_thread` or"
+                " `run_in_executor` on its own loop, where a blocking client cannot wait."
+                f" Await an asyncio client instead. {THREADS_ADVICE}"
+            )
         if self.is_running():
             raise RuntimeError(
                 "this simulation is running already: a coroutine in it cannot use a blocking"
@@ -216,7 +235,7 @@ class SimLoop(asyncio.BaseEventLoop):
         self._check_closed()
         self.check_idle()
         if not self._put_off:  # else an interrupt has come before it could be done
-            with InterruptBetweenEvents(self.stop):
+            with self.one_thread, InterruptBetweenEvents(self.stop):
                 self._run_in_place()
         while self._put_off:
             self._put_off.popleft()()
@@ -373,10 +392,13 @@ class SimLoop(asyncio.BaseEventLoop):
     ) -> asyncio.Future[T]:
         """Run a function here and now: a thread would bring its own order of events."""
         future: asyncio.Future[T] = self.create_future()
+        self._in_executor = self.is_running()
         try:
             future.set_result(func(*args))
         except Exception as failure:
             future.set_exception(failure)
+        finally:
+            self._in_executor = False
         return future
 
     async def shutdown_default_executor(self, timeout: float | None = None) -> None:  # noqa: ASYNC109
@@ -431,6 +453,10 @@ class SimLoop(asyncio.BaseEventLoop):
                 return
 
     def _run_next_timer(self) -> None:
+        self._until_tick -= 1
+        if not self._until_tick:
+            self._until_tick = TICK_TIMERS
+            progress.tick()
         if not self._has_timer():
             raise DeadlockError(who_waits(self, "nothing is scheduled, so nothing can happen"))
         when, _, handle, callback, argument = self._timers[0]

@@ -8,6 +8,9 @@ from pathlib import Path
 from types import FrameType
 from typing import TYPE_CHECKING, Any
 
+from redislab.worlds.base import CLIENT
+from redislab.worlds.sim.hosts import CURRENT
+
 if TYPE_CHECKING:
     from redislab.worlds.sim.loop import SimLoop
 
@@ -28,6 +31,41 @@ def who_waits(loop: SimLoop, reason: str) -> str:
     if not waiting:
         lines.append("  no task at all, only the caller")
     return "\n".join(lines)
+
+
+def user_code_can_run(loop: SimLoop) -> bool:
+    """Whether any of the user's code is still to run, apart from tasks stuck on a lock.
+
+    That is an action of `lab.after`, a task of the user's, or a timeout that would end the wait.
+    """
+    if loop._put_off or any(callback == loop._stand_still for *_, callback, _ in loop._timers):
+        return True
+    for task in loop._task_processes:
+        if task.done() or task in loop.stuck_on_locks or _is_ours(task):
+            continue
+        # A task that only awaits others runs when they end, and they are in this list too.
+        awaited = getattr(task, "_fut_waiter", None)
+        is_parent = isinstance(awaited, asyncio.Task) or hasattr(awaited, "_children")
+        if not is_parent and "TaskGroup.__aexit__" not in _describe(task):
+            return True
+    return any(_is_users(timer) for _, _, timer, _, _ in loop._timers)
+
+
+def _is_ours(task: asyncio.Task[Any]) -> bool:
+    """Whether a task runs a node or one of the lab's own clients."""
+    frame: FrameType | None = getattr(task.get_coro(), "cr_frame", None)
+    if frame is None or frame.f_code.co_name == "_within":  # which awaits the user's coroutine
+        return False
+    return str(frame.f_globals.get("__name__")).startswith("redislab.")
+
+
+def _is_users(timer: Any) -> bool:
+    """Whether a timer was set on the host "client" for anything but the end of a sleep."""
+    if timer is None or timer._cancelled:
+        return False
+    process = timer._context.get(CURRENT)
+    is_sleep = getattr(timer._callback, "__name__", "") == "_set_result_unless_cancelled"
+    return process is not None and process.host.name == CLIENT and not is_sleep
 
 
 def _describe(task: asyncio.Task[Any]) -> str:

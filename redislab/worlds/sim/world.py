@@ -71,6 +71,8 @@ T = TypeVar("T")
 EPOCH = 1_735_689_600.0
 FIRST_PORTS = {"redis": 6379, "sentinel": 26379, "proxy": 22121}
 FLOATING_PORT = 22100
+# A node's timers go off this many times as often, and each one costs real time.
+MAX_CLOCK_RATE = 10_000
 DATA_DIRECTORY = "/data"
 PROGRAM_DIRECTORY = "/usr/local/bin"
 
@@ -176,6 +178,7 @@ class SimWorld(CommonWorld[_SimNode]):
 
     def kill(self, name: str) -> None:
         """`kill -9`."""
+        self.loop.one_thread.check()
         node = self._node(name)
         self.network.kill(name)
         self._ended(node, "killed", "kill")
@@ -227,6 +230,8 @@ class SimWorld(CommonWorld[_SimNode]):
     def drift(self, name: str, rate: float) -> None:
         """Let a host's clock run `rate` times as fast as the true one."""
         self._check_hosts(name)
+        if rate > MAX_CLOCK_RATE:
+            raise ValueError(f"a clock's rate is at most {MAX_CLOCK_RATE:,}, not {rate!r}")
         self.network.set_clock(name, rate=rate)
         self._journal.event(name, "drift", f"clock runs at {rate:g}")
 
@@ -319,12 +324,14 @@ class SimWorld(CommonWorld[_SimNode]):
 
     def run_for(self, seconds: float) -> None:
         """Let that much virtual time pass."""
-        self.loop.run_for(check_span(seconds))
+        with self.loop.one_thread:
+            self.loop.run_for(check_span(seconds))
 
     def run_until(self, moment: float) -> None:
         """Let virtual time pass up to exactly this moment."""
         check_span(moment - self.now)
-        self.loop.run_until(moment)
+        with self.loop.one_thread:
+            self.loop.run_until(moment)
 
     def put_off(self, seconds: float, action: Callable[[], object]) -> None:
         """Do something after so much virtual time, while whatever lets it pass stands still."""
@@ -420,18 +427,20 @@ class SimWorld(CommonWorld[_SimNode]):
         node.disk.detach()
 
     def _run_as(self, process: Process, coroutine: Coroutine[Any, Any, T]) -> T:
-        try:
-            task = self.loop.create_task(coroutine, context=process.context.copy())
-        except BaseException:
-            coroutine.close()
-            raise
-        try:
-            return self.loop.run_until_complete(task)
-        except BaseException:
-            # An interrupt, or it waits for what never comes: it goes no further when time does.
-            if not task.cancel() and not task.cancelled():
-                task.exception()  # asyncio would complain that nobody has asked for it
-            raise
+        with contextlib.ExitStack() as stack:
+            try:
+                stack.enter_context(self.loop.one_thread)
+                task = self.loop.create_task(coroutine, context=process.context.copy())
+            except BaseException:
+                coroutine.close()
+                raise
+            try:
+                return self.loop.run_until_complete(task)
+            except BaseException:
+                # An interrupt, or it waits for what never comes: it goes no further when time does.
+                if not task.cancel() and not task.cancelled():
+                    task.exception()  # asyncio would complain that nobody has asked for it
+                raise
 
     def _driver(self, at: str) -> Driver:
         name = host_name(at)

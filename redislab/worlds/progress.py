@@ -1,0 +1,132 @@
+"""Show a person who is waiting how far a long start or run has come.
+
+Code that may take long runs inside `with Progress(...)`, and whatever does the work calls `tick`
+now and then. Nothing is shown during the first seconds, and the line is removed at the end. It goes
+only where someone watches: to stderr if that is a terminal, or to an interactive notebook. Pipes,
+graders and notebooks that a program executes get nothing.
+"""
+
+from __future__ import annotations
+
+import sys
+import threading
+import time
+from collections.abc import Callable
+from typing import Any
+
+QUIET_SECONDS = 3.0
+"""Real seconds before anything is shown."""
+REFRESH_SECONDS = 0.5
+
+
+class _Current(threading.local):
+    progress: Progress | None = None
+
+
+_current = _Current()
+
+
+class Progress:
+    """A block whose progress is shown. If blocks are nested, only the outermost one is.
+
+    Args:
+        describe: returns the text to show, such as "running: 40 of 3,600 s".
+    """
+
+    __slots__ = ("_began", "_describe", "_due", "_line")
+
+    def __init__(self, describe: Callable[[], str]) -> None:
+        self._describe = describe
+        self._began = time.monotonic()
+        self._due = self._began + QUIET_SECONDS
+        self._line: _TerminalLine | _NotebookLine | None = None
+
+    def __enter__(self) -> None:
+        if _current.progress is None:
+            _current.progress = self
+
+    def __exit__(self, *exception: object) -> None:
+        if _current.progress is self:
+            _current.progress = None
+            if self._line is not None:
+                self._line.clear()
+
+    def _refresh(self) -> None:
+        now = time.monotonic()
+        if now < self._due:
+            return
+        self._due = now + REFRESH_SECONDS
+        self._line = self._line or _open_line()
+        if self._line is not None:
+            self._line.show(f"redislab: {self._describe()} ({now - self._began:.0f} s elapsed)")
+
+
+def tick() -> None:
+    """Update this thread's progress line, if one is due."""
+    progress = _current.progress
+    if progress is not None:
+        progress._refresh()
+
+
+def wait(event: threading.Event, seconds: float) -> bool:
+    """Do `event.wait(seconds)`, and update the progress line meanwhile."""
+    ends = time.monotonic() + seconds
+    while not event.wait(min(seconds, REFRESH_SECONDS)):
+        tick()
+        seconds = ends - time.monotonic()
+        if seconds <= 0:
+            return False
+    return True
+
+
+def timed(action: str, now: Callable[[], float], total: float | None = None) -> Progress:
+    """Return a `Progress` that counts seconds of a lab's clock, out of `total` if that is known."""
+    began = now()
+
+    def describe() -> str:
+        goal = "" if total is None else f" of {total:,.0f}"
+        return f"{action}, {now() - began:,.0f}{goal} s of lab time"
+
+    return Progress(describe)
+
+
+class _TerminalLine:
+    def __init__(self) -> None:
+        self._width = 0
+
+    def show(self, text: str) -> None:
+        self._width = max(self._width, len(text))
+        sys.stderr.write(f"\r{text:<{self._width}}\r")
+        sys.stderr.flush()
+
+    def clear(self) -> None:
+        self.show("")
+
+
+class _NotebookLine:
+    def __init__(self) -> None:
+        self._handle: Any = None
+
+    def show(self, text: str) -> None:
+        if self._handle is None:
+            display = sys.modules["IPython.display"].display
+            self._handle = display({"text/plain": text}, raw=True, display_id=True)
+        else:
+            self._handle.update({"text/plain": text}, raw=True)
+
+    def clear(self) -> None:
+        self.show("")
+
+
+def _open_line() -> _TerminalLine | _NotebookLine | None:
+    """Return where a person would see the progress, or None if nobody is watching."""
+    if sys.platform == "emscripten" or threading.current_thread() is not threading.main_thread():
+        return None
+    get_shell = getattr(sys.modules.get("IPython"), "get_ipython", None)
+    shell = get_shell() if get_shell is not None else None
+    if hasattr(shell, "kernel"):
+        # Front ends allow input(). nbclient and papermill, which store the outputs, do not.
+        request = shell.get_parent().get("content", {})  # type: ignore[union-attr]
+        return _NotebookLine() if request.get("allow_stdin") else None
+    is_terminal = getattr(sys.stderr, "isatty", None)
+    return _TerminalLine() if is_terminal is not None and is_terminal() else None

@@ -1,0 +1,234 @@
+"""Move redis-py's own waits to virtual time: locks, transactions, subscriptions and pools.
+
+Users create these objects themselves (`Lock(client, name)`, a pool built from a client's), so a
+subclass would never be used. Instead `install` wraps the few methods that wait. A wrapper finds the
+simulation through the object's connection class, and calls the original if there is none, so
+clients of real servers behave as before.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import time
+from collections.abc import Callable
+from functools import cache, wraps
+from inspect import iscoroutinefunction, ismethod
+from types import SimpleNamespace
+from typing import TYPE_CHECKING, Any
+
+import redis
+import redis.asyncio.lock
+import redis.client
+import redis.lock
+
+from redislab.worlds import progress
+from redislab.worlds.rebinding import with_globals
+from redislab.worlds.sim.loop import DeadlockError
+from redislab.worlds.sim.threads import THREADS_ADVICE
+from redislab.worlds.sim.waits import user_code_can_run
+
+if TYPE_CHECKING:
+    from redislab.worlds.sim.client import Driver
+
+# Virtual seconds between two checks whether a lock can ever be acquired. It is long enough for a
+# failover that is under way, and may lose the lock, to finish first.
+LOCK_CHECK_SECONDS = 300.0
+
+
+@cache
+def install() -> None:
+    """Wrap the methods, once."""
+    _wrap(redis.lock.Lock, "acquire", _acquire)
+    _wrap(redis.asyncio.lock.Lock, "acquire", _acquire_async)
+    _wrap(redis.Redis, "transaction", _on_virtual_time)
+    _wrap(redis.client.PubSub, "get_message", _get_message)
+    _wrap(redis.client.PubSub, "run_in_thread", _refuse_thread)
+    _wrap(redis.BlockingConnectionPool, "get_connection", _get_connection)
+    try:
+        from redis import keyspace_notifications as blocking
+        from redis.asyncio import keyspace_notifications as awaiting
+    except ImportError:  # redis-py 7
+        return
+    _wrap(blocking.AbstractKeyspaceNotifications, "run_in_thread", _refuse_thread)
+    _wrap(blocking.ClusterKeyspaceNotifications, "get_message", _on_virtual_time)
+    _wrap(awaiting.AsyncClusterKeyspaceNotifications, "get_message", _on_virtual_time)
+
+
+def time_module(driver: Driver) -> SimpleNamespace:
+    """Return a stand-in for the module `time` that reads and waits in virtual time."""
+    return SimpleNamespace(**vars(time) | {"sleep": driver.sleep, "monotonic": driver.loop.time})
+
+
+def _wrap(owner: type, name: str, simulated: Callable[..., Any]) -> None:
+    """Route calls on objects of a simulation to `simulated(driver, original, self, ...)`."""
+    original = getattr(owner, name)
+
+    def call(self: Any, *args: Any, **kwargs: Any) -> Any:
+        driver = _driver_of(self)
+        if driver is None:
+            return original(self, *args, **kwargs)
+        return simulated(driver, original, self, *args, **kwargs)
+
+    async def call_async(self: Any, *args: Any, **kwargs: Any) -> Any:
+        return await call(self, *args, **kwargs)
+
+    setattr(owner, name, wraps(original)(call_async if iscoroutinefunction(original) else call))
+
+
+def _driver_of(thing: Any) -> Driver | None:
+    """Return the driver behind a lock, client, subscription or pool; None outside a simulation."""
+    for name in ("redis", "cluster", "connection_pool"):
+        if (owner := _stored(thing, name)) is not None:
+            return _driver_of(owner)
+    found = (
+        _stored(thing, "connection_class")  # a pool
+        or (_stored(thing, "connection_kwargs") or {}).get("connection_class")  # an asyncio cluster
+        or type(thing)  # a blocking cluster client
+    )
+    driver: Driver | None = getattr(found, "sim_driver", None) if isinstance(found, type) else None
+    return driver
+
+
+def _stored(thing: Any, name: str) -> Any:
+    """Return a data attribute or None. `cluster` is also a command, and a mock has every name."""
+    try:
+        value = object.__getattribute__(thing, name)
+    except AttributeError:
+        return None
+    return None if ismethod(value) else value
+
+
+def _on_virtual_time(driver: Driver, original: Any, /, *args: Any, **kwargs: Any) -> Any:
+    return with_globals(original, time=time_module(driver))(*args, **kwargs)
+
+
+def _refuse_thread(driver: Driver, original: Any, /, *args: Any, **kwargs: Any) -> None:
+    raise RuntimeError(
+        "run_in_thread does not work in the world 'sim', which runs in one thread."
+        f" Call get_message(timeout=...) in a loop instead. {THREADS_ADVICE}"
+    )
+
+
+def _get_message(
+    driver: Driver,
+    original: Any,
+    pubsub: Any,
+    ignore_subscribe_messages: bool = False,
+    timeout: float | None = 0.0,
+) -> Any:
+    """Without a subscription, redis-py waits for another thread to make one."""
+    if not pubsub.subscribed:
+        began = driver.loop.now
+        if not _wait_for_user(driver, lambda: pubsub.subscribed, timeout, "a subscription"):
+            return None
+        if timeout is not None:
+            timeout = max(0.0, timeout - (driver.loop.now - began))
+    return original(pubsub, ignore_subscribe_messages, timeout)
+
+
+def _get_connection(driver: Driver, original: Any, pool: Any, /, *args: Any, **kwargs: Any) -> Any:
+    """With every connection in use, redis-py waits for another thread to release one."""
+
+    def has_one() -> bool:
+        return not pool.pool.empty()
+
+    if not has_one() and not _wait_for_user(driver, has_one, pool.timeout, "a free connection"):
+        raise redis.ConnectionError("No connection available.")
+    return original(pool, *args, **kwargs)
+
+
+def _wait_for_user(
+    driver: Driver, ready: Callable[[], bool], timeout: float | None, what: str
+) -> bool:
+    """Wait for something that only the user's code can bring about; return whether it came."""
+    if timeout is not None:
+        driver.sleep(timeout, ready)
+        return ready()
+    driver.wait(lambda: ready() or not user_code_can_run(driver.loop), None)
+    if not ready():
+        raise DeadlockError(
+            f"this call waits for {what} without a timeout, and no other code is scheduled that"
+            f" could provide one. {THREADS_ADVICE}"
+        )
+    return True
+
+
+# -- locks ---------------------------------------------------------------------------------------
+
+
+class _LockWait:
+    """One call of `acquire`, which checks now and then whether it can ever succeed."""
+
+    def __init__(
+        self, driver: Driver, lock: Any, args: tuple[Any, ...], kwargs: dict[str, Any]
+    ) -> None:
+        self._loop = driver.loop
+        self._name = lock.name
+        self.task: asyncio.Task[Any] | None = None  # that waits; None for a blocking client
+        self._gives_up_at = self._loop.now + self._loop.patience_seconds
+        self._check_at = self._loop.now + LOCK_CHECK_SECONDS
+        # The asyncio lock has no `sleep` before `blocking` and `blocking_timeout`.
+        position = 1 if isinstance(lock, redis.asyncio.lock.Lock) else 2
+        timeout = args[position] if len(args) > position else kwargs.get("blocking_timeout")
+        timeout = lock.blocking_timeout if timeout is None else timeout
+        self._has_timeout = timeout is not None and timeout <= self._loop.patience_seconds
+
+    def is_check_due(self) -> bool:
+        return not self._has_timeout and self._loop.now >= min(self._check_at, self._gives_up_at)
+
+    def check(self, ttl_ms: int) -> None:
+        """Raise DeadlockError if the lock will not expire and nothing can release it."""
+        loop = self._loop
+        self._check_at = loop.now + LOCK_CHECK_SECONDS
+        expires = ttl_ms != -1 and loop.now + ttl_ms / 1000 <= self._gives_up_at
+        if expires:
+            loop.stuck_on_locks.discard(self.task)
+        else:
+            loop.stuck_on_locks.add(self.task)
+        if loop.now < self._gives_up_at and (expires or user_code_can_run(loop)):
+            return
+        raise DeadlockError(
+            f"the lock {self._name!r} is held, does not expire within {loop.patience_seconds:,.0f}"
+            " s, and nothing releases it. Give the lock a timeout, give acquire a blocking_timeout,"
+            f" or release it with `lab.after(seconds, holder.release)`. {THREADS_ADVICE}"
+        )
+
+
+def _uuid_module(driver: Driver) -> SimpleNamespace:
+    """Return a stand-in for `uuid`, so that a lock's token is the same in every run."""
+    token = SimpleNamespace(hex=f"{driver.loop.tokens.getrandbits(128):032x}")
+    return SimpleNamespace(uuid1=lambda: token, uuid4=lambda: token)
+
+
+def _acquire(driver: Driver, original: Any, lock: Any, /, *args: Any, **kwargs: Any) -> Any:
+    wait, clock = _LockWait(driver, lock, args, kwargs), time_module(driver)
+
+    def sleep(seconds: float) -> None:
+        if wait.is_check_due():
+            wait.check(lock.redis.pttl(lock.name))
+        driver.sleep(seconds)
+
+    clock.sleep = sleep
+    acquire = with_globals(original, mod_time=clock, uuid=_uuid_module(driver))
+    with progress.timed("waiting for a lock", driver.loop.time):
+        return acquire(lock, *args, **kwargs)
+
+
+async def _acquire_async(
+    driver: Driver, original: Any, lock: Any, /, *args: Any, **kwargs: Any
+) -> Any:
+    """The asyncio lock sleeps on its loop already, but needs the token and the check."""
+    wait, loop = _LockWait(driver, lock, args, kwargs), driver.loop
+
+    async def sleep(seconds: float) -> None:
+        if wait.is_check_due():
+            wait.check(await lock.redis.pttl(lock.name))
+        await asyncio.sleep(seconds)
+
+    checked = SimpleNamespace(**vars(asyncio) | {"sleep": sleep})
+    acquire = with_globals(original, asyncio=checked, uuid=_uuid_module(driver))
+    wait.task = asyncio.current_task()
+    try:
+        return await acquire(lock, *args, **kwargs)
+    finally:
+        loop.stuck_on_locks.discard(wait.task)

@@ -1,0 +1,73 @@
+"""The simulation's clock as a user's own code sees it; `worlds/clock.py` installs it."""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Callable
+
+from redislab.worlds.base import CLIENT
+from redislab.worlds.sim.loop import DeadlockError
+from redislab.worlds.sim.world import EPOCH, SimWorld
+
+# Code that spins on the clock, `while time.time() < end: pass`, must see it move: so many reads at
+# one instant take so long.
+SPIN_READS = 1000
+SPIN_SECONDS = 0.01
+# A coroutine cannot let time pass without an `await`.
+SPIN_READS_HOPELESS = 1_000_000
+
+
+class ClientClock:
+    """The clock of the host "client".
+
+    Args:
+        world: the simulation.
+        run_for: lets time pass. It is the lab's, so that a scenario records it.
+    """
+
+    def __init__(self, world: SimWorld, run_for: Callable[[float], None]) -> None:
+        self._loop = world.loop
+        self._host = world.network.host(CLIENT).clock
+        self._run_for = run_for
+        self._read_at = -1.0
+        self._reads = 0
+
+    def time(self) -> float:
+        """Return the seconds since the epoch, as the servers count them."""
+        return EPOCH + self.monotonic()
+
+    def monotonic(self) -> float:
+        """Return the seconds since the lab began."""
+        loop = self._loop
+        self._reads = self._reads + 1 if loop.now == self._read_at else 0
+        self._read_at = loop.now
+        if self._reads >= SPIN_READS and not loop.is_closed():
+            if not loop.is_running():
+                self._run_for(SPIN_SECONDS)
+            elif self._reads >= SPIN_READS_HOPELESS:
+                self._reads = 0
+                raise DeadlockError(
+                    "a coroutine keeps reading the clock, which stands still until it awaits"
+                    " something: use `await asyncio.sleep(...)`"
+                )
+        return self._host.local(loop.now)
+
+    def sleep(self, seconds: float) -> None:
+        """Run the simulation until this clock has advanced by at least `seconds`."""
+        if not 0 <= seconds < math.inf:
+            raise ValueError(f"sleep length must be finite and non-negative, not {seconds!r}")
+        loop, host = self._loop, self._host
+        loop.one_thread.check()
+        if loop.is_running():
+            raise RuntimeError(
+                "time.sleep in a coroutine would block the whole simulation:"
+                " use `await asyncio.sleep(...)`"
+            )
+        began, span = host.local(loop.now), seconds / host.rate
+        # Rounding must not make a sleep look shorter than it was asked to be.
+        for _ in range(4):
+            ends = host.local(loop.now + span)
+            if min(ends - began, (EPOCH + ends) - (EPOCH + began)) >= seconds:
+                break
+            span += math.ulp(EPOCH) / 2 / host.rate
+        self._run_for(span)

@@ -1,0 +1,215 @@
+"""`lab.clock()` puts the user's own code on the lab's clock, and nothing else."""
+
+# ruff: noqa: DTZ002, DTZ003, DTZ005, DTZ006, DTZ011, DTZ012 - naive datetimes are what users write
+
+import asyncio
+import datetime as dt
+import pickle
+import queue
+import subprocess
+import sys
+import time
+from concurrent.futures import ThreadPoolExecutor
+from time import monotonic, sleep
+
+import pytest
+
+from redislab import RingLab, SingleLab
+from redislab.worlds.sim import DeadlockError
+from redislab.worlds.sim.world import EPOCH
+
+HOUR = 3600
+
+
+@pytest.fixture
+def lab():
+    with SingleLab(config={"hz": 1}) as made:
+        yield made
+
+
+def program(client):
+    """Ordinary code, which knows nothing of labs."""
+    client.set("short", 1, px=100)
+    client.set("long", 1)
+    client.expireat("long", dt.datetime.now() + dt.timedelta(seconds=60))
+    client.set("other", 1, exat=int(time.time()) + 60)
+    began = monotonic()
+    sleep(0.15)
+    assert monotonic() - began >= 0.15
+    return client.get("short"), 0 < client.ttl("long") <= 60, 0 < client.ttl("other") <= 60
+
+
+@pytest.mark.parametrize("world", ["sim", "live", pytest.param("redis", marks=pytest.mark.redis)])
+def test_the_same_program_runs_in_every_world(world):
+    with SingleLab(world) as lab, lab.clock():
+        assert program(lab.client()) == (None, True, True)
+
+
+def test_every_function_that_reads_the_clock_reads_the_labs(lab):
+    from datetime import date, datetime  # a local name, bound before the block
+
+    with lab.clock():
+        time.sleep(HOUR + 0.5)
+        now = EPOCH + lab.now
+        assert lab.now == pytest.approx(HOUR + 0.5, abs=0.01)
+        assert time.time() == now
+        assert time.monotonic() == time.perf_counter() == monotonic() == lab.now
+        assert time.time_ns() == pytest.approx(now * 1e9, abs=2000)
+        assert time.monotonic_ns() == time.perf_counter_ns() == round(lab.now * 1e9)
+        assert (time.gmtime(), time.localtime()) == (time.gmtime(now), time.localtime(now))
+        assert time.ctime() == time.asctime() == time.ctime(now)
+        assert time.strftime("%c") == time.strftime("%c", time.localtime(now))
+        assert time.gmtime(0).tm_year == 1970
+        utc = datetime.fromtimestamp(now, dt.UTC)
+        assert datetime.now(dt.UTC) == datetime.now(tz=dt.UTC) == utc
+        assert datetime.utcnow() == utc.replace(tzinfo=None)
+        assert datetime.now() == datetime.today() == datetime.fromtimestamp(now)
+        assert date.today() == date.fromtimestamp(now)
+
+
+def test_a_sleep_is_never_shorter_than_asked(lab):
+    with lab.clock():
+        for seconds in (0.1, 0.3, 1.3, 1e-9, 0.7, 0) * 20:
+            began = time.time(), time.monotonic()
+            time.sleep(seconds)
+            assert min(time.time() - began[0], time.monotonic() - began[1]) >= seconds
+
+
+def test_datetimes_are_the_ordinary_class(lab):
+    with lab.clock():
+        now = dt.datetime.now(dt.UTC)
+        assert pickle.loads(pickle.dumps(now)) == now
+    assert type(now) is dt.datetime
+
+
+def test_everything_is_restored_after_an_exception(lab):
+    before = dict(vars(time)), dict(vars(dt.datetime)), dict(vars(dt.date)), sleep
+    with pytest.raises(ValueError, match="non-negative"), lab.clock():
+        time.sleep(-1)
+    assert (dict(vars(time)), dict(vars(dt.datetime)), dict(vars(dt.date)), sleep) == before
+
+
+def test_hot_code_follows_the_clock_in_and_out(lab):
+    """The interpreter caches the lookup of a method that is called often."""
+
+    def moments():
+        return {dt.datetime.now(dt.UTC).timestamp() < EPOCH + HOUR for _ in range(300)}
+
+    assert moments() == {False}
+    with lab.clock():
+        assert moments() == {True}
+        kept = time.time
+    assert moments() == {False}
+    assert kept() > EPOCH + HOUR
+
+
+def test_globals_outside_a_module_are_covered(lab):
+    cell = {"lab": lab}
+    exec("from time import sleep\nwith lab.clock():\n    sleep(1000)", cell)
+    assert lab.now >= 1000
+    assert cell["sleep"] is time.sleep
+
+
+def test_other_threads_keep_the_real_clock(lab):
+    def read():
+        sleep(0.001)
+        return time.time(), dt.datetime.now(dt.UTC).timestamp()
+
+    began, virtual = time.time(), lab.now
+    with lab.clock(), ThreadPoolExecutor(1) as pool:
+        assert min(pool.submit(read).result()) >= began
+    assert lab.now == virtual
+
+
+def test_waits_in_the_operating_system_still_time_out(lab):
+    with lab.clock():
+        with pytest.raises(queue.Empty):
+            queue.Queue().get(timeout=0.01)
+        with pytest.raises(subprocess.TimeoutExpired):
+            subprocess.run(
+                [sys.executable, "-c", "import os; os.read(os.pipe()[0], 1)"],
+                timeout=0.05,
+                check=False,
+            )
+        asyncio.run(asyncio.sleep(0.01))
+
+
+def test_a_live_lab_in_the_same_thread_keeps_the_real_clock(lab):
+    before = lab.now
+    with lab.clock(), SingleLab("live") as live:
+        client = live.client()
+        client.set("job", "other", px=50)
+        assert client.lock("job", sleep=0.01).acquire()
+        live.run_for(0.01)
+    assert lab.now == before
+
+
+def test_blocks_of_two_labs_nest(lab):
+    with SingleLab() as other, lab.clock():
+        with other.clock():
+            sleep(10)
+        sleep(100)
+        assert (round(lab.now), round(other.now)) == (100, 10)
+
+
+def test_spinning_on_the_clock_ends(lab):
+    with lab.clock():
+        ends = time.time() + 0.2
+        while time.time() < ends:
+            pass
+    assert 0.2 <= lab.now < 0.3
+
+
+def test_coroutines_read_the_clock_but_cannot_block_it(lab, monkeypatch):
+    monkeypatch.setattr("redislab.worlds.sim.clock.SPIN_READS_HOPELESS", 5000)
+
+    async def measure():
+        began = time.time()
+        await asyncio.sleep(5)
+        return time.time() - began
+
+    async def block():
+        time.sleep(1)  # noqa: ASYNC251
+
+    async def spin():
+        while time.time():
+            pass
+
+    with lab.clock():
+        assert lab.run(measure()) == pytest.approx(5)
+        with pytest.raises(RuntimeError, match=r"await asyncio\.sleep"):
+            lab.run(block())
+        with pytest.raises(DeadlockError, match=r"await asyncio\.sleep"):
+            lab.run(spin())
+
+
+def test_the_clock_is_that_of_the_clients_host(lab):
+    lab.drift("client", 2)
+    with lab.clock():
+        began = time.time()
+        sleep(10)
+        assert (round(time.time() - began), round(lab.now)) == (10, 5)
+
+
+def test_the_block_does_not_change_the_history():
+    def history(*, on_clock):
+        with RingLab(seed=3) as lab:
+            lab.load(rate=20)
+            if on_clock:
+                with lab.clock():
+                    lab.run_for(2)
+            else:
+                lab.run_for(2)
+            return list(lab.journal.messages)
+
+    assert history(on_clock=True) == history(on_clock=False)
+
+
+def test_a_scenario_replays_a_program_that_slept(lab):
+    client = lab.client()
+    with lab.clock():
+        client.set("a", 1, ex=1)
+        sleep(1.3)
+        client.set("a", 2, nx=True)
+    with lab.fork() as again:
+        assert again.client().get("a") == b"2"
