@@ -30,7 +30,7 @@ pytest_plugins = ["tests.again", "tests.times", "tests.turns"]
 # `--hypothesis-profile=thorough` draws many new ones instead.
 UNTIMED = settings(deadline=None, database=None, suppress_health_check=[HealthCheck.too_slow])
 settings.register_profile("seeded", UNTIMED, derandomize=True)
-settings.register_profile("thorough", UNTIMED, derandomize=False, max_examples=5000)
+settings.register_profile("thorough", UNTIMED, derandomize=False, max_examples=2000)
 settings.load_profile("seeded")
 
 

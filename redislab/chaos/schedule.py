@@ -14,7 +14,17 @@ from dataclasses import asdict, dataclass, field, replace
 from typing import Self
 
 from redislab.labs.scenarios.actions import FAULTS, OF_SIM_ONLY, Action, Do, actions_json, program
-from redislab.labs.scenarios.reading import made, read_actions, read_json, require
+from redislab.labs.scenarios.kinds import KINDS, NODES_MAX
+from redislab.labs.scenarios.reading import (
+    check_size,
+    duration,
+    made,
+    number,
+    read_actions,
+    read_json,
+    require,
+    whole,
+)
 
 LABS = {"sentinel": "SentinelLab", "stack": "StackLab", "cluster": "ClusterLab"}
 """The labs that can be harmed, and their classes."""
@@ -255,9 +265,25 @@ class Schedule:
         known = told.get("setup", {})
         is_cluster = isinstance(known, dict) and known.get("lab") == ClusterSetup().lab
         setup: Setup | ClusterSetup = made(ClusterSetup if is_cluster else Setup, known)
-        require(setup.lab in LABS, f"there is no lab {setup.lab!r}, only {', '.join(LABS)}")
+        _check_setup(setup)
+        seed = whole(told["seed"], "seed", -(2**63), 2**63)
+        seconds = duration(told["seconds"], "seconds")
         actions = read_actions(told.get("actions", []), setup.nodes, setup.clients, setup.can)
-        return cls(int(told["seed"]), float(told["seconds"]), setup, tuple(actions))
+        return cls(seed, seconds, setup, tuple(actions))
+
+
+def _check_setup(setup: Setup | ClusterSetup) -> None:
+    """Raise ValueError unless each value of a setup from JSON has the right type and range."""
+    is_known = isinstance(setup.lab, str) and setup.lab in LABS
+    require(is_known, f"there is no lab {setup.lab!r}, only {', '.join(LABS)}")
+    is_cluster = isinstance(setup, ClusterSetup)
+    bounds = KINDS["cluster" if is_cluster else "stack"].bounds
+    for name, value in asdict(setup).items():
+        if name.endswith("_rate"):
+            number(value, name)
+        elif name != "lab":
+            whole(value, name, 0, bounds[name][1] if name in bounds else NODES_MAX)
+    check_size(setup.nodes, is_cluster=is_cluster)
 
 
 __all__ = ["Action", "ClusterSetup", "Do", "Schedule", "Setup"]

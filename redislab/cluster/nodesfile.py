@@ -16,6 +16,7 @@ from redislab.cluster import slots
 from redislab.cluster.membership import BUS_PORT_DISTANCE
 from redislab.cluster.model import Cluster, Member, attach, is_name
 from redislab.wire.bus import SLOTS, Flag
+from redislab.wire.cnumbers import atoi, strtoull
 from redislab.wire.requests import split_words
 
 FLAG_NAMES = {
@@ -31,7 +32,6 @@ FLAG_NAMES = {
 _FLAGS = {name: flag for flag, name in FLAG_NAMES.items()} | {"noflags": 0}
 _FIELDS = 8
 _ON_ITS_WAY = re.compile(r"\[(\d+)-([<>])-([0-9a-z]{40})\]")
-_NUMBER = re.compile(r"\s*\d+")
 
 
 class CorruptError(Exception):
@@ -113,8 +113,9 @@ def read(text: bytes, now: int, warn: Callable[[str], object] = lambda _line: No
     members: dict[str, Member] = {}
     epochs = {"currentepoch": 0, "lastvoteepoch": 0}
     lines = []
-    for line in text.decode("utf-8", "surrogateescape").split("\n"):
-        words = split_words(line.encode("utf-8", "surrogateescape"))
+    for line in text.split(b"\n"):
+        # A crash can leave a file padded with NUL bytes. For Redis, a line ends at the first one.
+        words = split_words(line.partition(b"\0")[0])
         if words is None:
             raise CorruptError
         fields = [word.decode("utf-8", "surrogateescape") for word in words]
@@ -123,7 +124,7 @@ def read(text: bytes, now: int, warn: Callable[[str], object] = lambda _line: No
                 raise CorruptError
             for name, value in zip(fields[1::2], fields[2::2], strict=True):
                 if name.lower() in epochs:
-                    epochs[name.lower()] = _number(value)
+                    epochs[name.lower()] = strtoull(value)
                 else:
                     warn(f"Skipping unknown cluster config variable '{name}'")
         elif fields:
@@ -164,8 +165,9 @@ def _read_member(members: dict[str, Member], fields: list[str], now: int) -> Non
     if not colon:
         raise CorruptError
     port, at, bus_port = ports.partition("@")
-    member.port = _number(port)
-    member.bus_port = _number(bus_port) if at else member.port + BUS_PORT_DISTANCE
+    # The bus has 16 bits for a port, and Redis sends whatever fits into them.
+    member.port = atoi(port) & 0xFFFF
+    member.bus_port = (atoi(bus_port) if at else member.port + BUS_PORT_DISTANCE) & 0xFFFF
     for word in flags.split(","):
         flag = _FLAGS.get(word.lower())
         if flag is None:
@@ -175,29 +177,23 @@ def _read_member(members: dict[str, Member], fields: list[str], now: int) -> Non
         member.failed_at = now
     if master != "-":
         attach(member, _member(members, master, now))
-    member.ping_sent = now if _number(ping) else 0
-    member.pong_received = now if _number(pong) else 0
+    member.ping_sent = now if atoi(ping) else 0
+    member.pong_received = now if atoi(pong) else 0
     is_copy = member.is_replica and member.master is not None
-    member.config_epoch = 0 if is_copy else _number(epoch)
+    member.config_epoch = 0 if is_copy else strtoull(epoch)
 
 
 def _read_slots(cluster: Cluster, word: str, now: int) -> int:
     """The slots that a word names; one that is on its way is noted, and not among them."""
     way = _ON_ITS_WAY.fullmatch(word)
     if way is not None:
-        slot, other = int(way[1]), _member(cluster.members, way[3], now)
-        if slot >= SLOTS:
+        slot, other = atoi(way[1]), _member(cluster.members, way[3], now)
+        if not 0 <= slot < SLOTS:
             raise CorruptError
         (cluster.migrating if way[2] == ">" else cluster.importing)[slot] = other
         return 0
     first, dash, last = word.partition("-")
-    begins, ends = _number(first), _number(last) if dash else _number(first)
-    if word.startswith("[") or max(begins, ends) >= SLOTS:
+    begins, ends = atoi(first), atoi(last) if dash else atoi(first)
+    if word.startswith("[") or not (0 <= begins < SLOTS and 0 <= ends < SLOTS):
         raise CorruptError
     return (1 << ends + 1) - (1 << begins) if begins <= ends else 0
-
-
-def _number(word: str) -> int:
-    """The number that a word begins with, 0 for none."""
-    found = _NUMBER.match(word)
-    return int(found[0]) if found else 0

@@ -10,7 +10,6 @@ and `sentinelCheckConfigFile` in `src/sentinel.c` of Redis 7.0, whose words the 
 from __future__ import annotations
 
 import os
-import re
 from collections.abc import Callable, Collection, Sequence
 from typing import ClassVar, Self
 
@@ -27,6 +26,7 @@ from redislab.server.configuration.config import Config
 from redislab.server.configuration.file import ConfigError, SentinelLine, fatal
 from redislab.server.configuration.kinds import RefusedError, to_text
 from redislab.server.facts import SENTINEL_COMMANDS, Catalog
+from redislab.wire.cnumbers import atoi, strtoull
 
 PORT = 26379
 ID_LENGTH = 40
@@ -211,18 +211,7 @@ def can_run(config: SentinelConfig, path: str) -> bool:
 
 def to_int(word: str) -> int:
     """What C makes of a word as an `int`: the number that it begins with, or 0."""
-    match = re.match(r"\s*([+-]?\d+)", word)
-    number = min(max(int(match[1]), -(2**63)), 2**63 - 1) if match else 0
-    return (number + 2**31) % 2**32 - 2**31
-
-
-def _to_epoch(word: str) -> int:
-    """What C's strtoull makes of a word."""
-    match = re.match(r"\s*([+-]?)(\d+)", word)
-    if not match:
-        return 0
-    number = min(int(match[2]), 2**64 - 1)
-    return -number % 2**64 if match[1] == "-" and number < 2**64 - 1 else number
+    return atoi(word)
 
 
 def to_bool(word: str) -> bool | None:
@@ -311,12 +300,12 @@ def rename_command(master: Master, name: str, new: str) -> None:
 
 def _config_epoch(lines: _Lines, values: list[str]) -> None:
     master = lines.master(values[0])
-    master.config_epoch = _to_epoch(values[1])
+    master.config_epoch = strtoull(values[1])
     lines.state.current_epoch = max(lines.state.current_epoch, master.config_epoch)
 
 
 def _leader_epoch(lines: _Lines, values: list[str]) -> None:
-    lines.master(values[0]).leader_epoch = _to_epoch(values[1])
+    lines.master(values[0]).leader_epoch = strtoull(values[1])
 
 
 def _known_replica(lines: _Lines, values: list[str]) -> None:
@@ -348,7 +337,7 @@ def _my_id(lines: _Lines, values: list[str]) -> None:
 
 
 def _current_epoch(lines: _Lines, values: list[str]) -> None:
-    lines.state.current_epoch = max(lines.state.current_epoch, _to_epoch(values[0]))
+    lines.state.current_epoch = max(lines.state.current_epoch, strtoull(values[0]))
 
 
 def _announce_ip(lines: _Lines, values: list[str]) -> None:

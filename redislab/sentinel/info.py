@@ -28,12 +28,11 @@ from redislab.sentinel.model import (
     Role,
 )
 from redislab.sentinel.reader import Failure, Reply, Status
+from redislab.wire.cnumbers import strtoll
 
 if TYPE_CHECKING:
     from redislab.sentinel.watch import Watch
 
-_NUMBER = re.compile(rb"\s*([+-]?[0-9]+)")
-_NUMBER_MAX = 2**63 - 1
 _PRIORITY_MAX = 2**31 - 1
 _RUN_ID_BYTES = 40
 _SHOWN_MAX = 100  # characters of an address that is none
@@ -87,7 +86,7 @@ def read(text: bytes) -> Report:
             elif value.startswith(b"slave"):
                 report.role = Role.REPLICA
         elif name == b"master_link_down_since_seconds":
-            report.link_down_ms = _number(value) * 1000
+            report.link_down_ms = strtoll(value) * 1000
         elif name.startswith(b"slave") and name[5:6].isdigit():
             address = _replica_address(value)
             if address is not None:
@@ -102,15 +101,15 @@ def _read_replica(report: Report, name: bytes, value: bytes) -> None:
     if name == b"master_host":
         report.master_host = value.decode("utf-8", "replace")
     elif name == b"master_port":
-        report.master_port = _number(value)
+        report.master_port = strtoll(value)
     elif name == b"master_link_status":
         report.link_is_up = value.lower() == b"up"
     elif name == b"slave_priority":
-        report.priority = max(-_PRIORITY_MAX, min(_number(value), _PRIORITY_MAX))
+        report.priority = max(-_PRIORITY_MAX, min(strtoll(value), _PRIORITY_MAX))
     elif name == b"slave_repl_offset":
-        report.offset = max(0, _number(value))
+        report.offset = max(0, strtoll(value))
     elif name == b"replica_announced":
-        report.announced = _number(value) != 0
+        report.announced = strtoll(value) != 0
 
 
 def _replica_address(value: bytes) -> Address | None:
@@ -123,13 +122,7 @@ def _replica_address(value: bytes) -> Address | None:
         found = None if port is None else (host[1], port[1])
     if found is None:
         return None
-    return Address(found[0].decode("utf-8", "replace"), _number(found[1]))
-
-
-def _number(text: bytes) -> int:
-    """The number at the beginning of a text, as `strtoll` reads it: 0 for none."""
-    found = _NUMBER.match(text[:32])
-    return 0 if found is None else max(-_NUMBER_MAX, min(int(found[1]), _NUMBER_MAX))
+    return Address(found[0].decode("utf-8", "replace"), strtoll(found[1]))
 
 
 # -- what follows ----------------------------------------------------------------------------------

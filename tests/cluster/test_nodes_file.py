@@ -99,3 +99,14 @@ def test_an_unknown_variable_is_named_and_passed_over(kind: str, tmp_path: Path)
     with running(kind, tmp_path, "--logfile", str(log)) as address, Wire(address) as wire:
         assert b"cluster_current_epoch:7\r\n" in wire.call(b"CLUSTER", b"INFO").text
     assert "# Skipping unknown cluster config variable 'Later'" in log.read_text()
+
+
+@pytest.mark.parametrize("kind", [OURS, pytest.param(REAL, marks=pytest.mark.redis)])
+def test_a_line_ends_at_a_nul_byte(kind: str, tmp_path: Path) -> None:
+    """A crash can leave the rest of the file's last block zeroed."""
+    line = b"%b 127.0.0.1:1@2 myself,master - 0 0 1 connected 0-99\0 100\n" % NAME
+    (tmp_path / "nodes.conf").write_bytes(line + b"\0\0\nvars currentEpoch 7\n" + bytes(4096))
+    with running(kind, tmp_path) as address, Wire(address) as wire:
+        info = wire.call(b"CLUSTER", b"INFO").text
+    assert b"cluster_current_epoch:7\r\n" in info
+    assert b"cluster_slots_assigned:100\r\n" in info

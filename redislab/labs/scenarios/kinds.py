@@ -114,10 +114,10 @@ class Kind:
         types = get_type_hints(self.made_by.__init__) | OPTIONS
         bounds = {"seed": (-(2**63), 2**63), **self.bounds}
         for name, value in arguments.items():
-            if name in bounds and value is not None:
+            wanted = types.get(name, Any)
+            if name in bounds and not (value is None and _fits(None, wanted)):
                 whole(value, name, *bounds[name])
                 continue
-            wanted = types.get(name, Any)
             if get_origin(wanted) is Literal and isinstance(value, str):
                 known = get_args(wanted)
                 there = f"there is no {name} {value!r}, only {', '.join(known)}"

@@ -7,12 +7,15 @@ from __future__ import annotations
 
 import json
 import math
+import sys
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field, fields, replace
 from numbers import Real
 from typing import Any
 
+from redislab.labs.limits import MAX_CLUSTER_NODES, MAX_NODES, MAX_RUN_SECONDS
 from redislab.labs.scenarios.actions import Action
+from redislab.labs.scenarios.spoken import spoken
 from redislab.wire.plaintext import TextError, check_utf8, odd_quote, plain_text
 from redislab.worlds.base import directions
 
@@ -25,6 +28,9 @@ _OF_NOBODY = frozenset(
 # A lab that is waited for until it has done a billion things would never come back.
 ACTIONS_MAX = 20_000
 LOOKS_MAX = 1_000_000
+MAX_DEPTH = 20
+"""How deeply lists and objects may be nested. A recorded scenario needs six levels."""
+_TOO_DEEP = f"lists and objects are nested more than {MAX_DEPTH} deep"
 
 
 def read_json(text: str | bytes) -> Any:
@@ -41,13 +47,24 @@ def read_json(text: str | bytes) -> Any:
     plain = data.decode()
     require(plain.strip(), "this is not JSON: the text is empty")
     try:
-        return json.loads(plain)
+        document = json.loads(plain)
     except json.JSONDecodeError as failure:
         odd = odd_quote(plain.split("\n")[failure.lineno - 1])
         why = f'; {odd} is no quotation mark: write "' if odd else ""
         raise ValueError(f"this is not JSON: {failure}{why}") from None
-    except RecursionError as failure:
-        raise ValueError(f"this is not JSON: {failure}") from None
+    except RecursionError:
+        raise ValueError(f"this is not JSON that can be read: {_TOO_DEEP}") from None
+    except ValueError:
+        raise ValueError("a number has thousands of digits") from None
+    require(not _deeper_than(document, MAX_DEPTH), _TOO_DEEP)
+    return document
+
+
+def _deeper_than(value: object, levels: int) -> bool:
+    if not isinstance(value, dict | list):
+        return False
+    inner = value.values() if isinstance(value, dict) else value
+    return levels == 0 or any(_deeper_than(each, levels - 1) for each in inner)
 
 
 def read_actions(
@@ -111,11 +128,33 @@ def number(told: object, name: str, least: float = 0.0) -> float:
     Raises:
         ValueError: it is none, or below the least.
     """
-    fits = not isinstance(told, bool) and isinstance(told, Real) and math.isfinite(told)
+    is_real = isinstance(told, Real) and not isinstance(told, bool)
+    # Not `isfinite`, which raises for an integer that is too large for a float.
+    fits = is_real and abs(told) <= sys.float_info.max  # type: ignore[arg-type]
     if not fits or told < least:  # type: ignore[operator]
         more = "" if least == -math.inf else f", {least:g} or more"
         raise ValueError(f"{name} is a number{more}, not {_short(told)}")
     return float(told)  # type: ignore[arg-type]
+
+
+def duration(value: object, name: str) -> float:
+    """Validate seconds from JSON that a lab has to run through.
+
+    Raises:
+        ValueError: The value is not a number, or is negative or beyond `MAX_RUN_SECONDS`.
+    """
+    seconds = number(value, name)
+    limit = f"{MAX_RUN_SECONDS:,.0f} ({MAX_RUN_SECONDS / 86_400:g} days)"
+    require(seconds <= MAX_RUN_SECONDS, f"{name} is at most {limit}, not {seconds:g}")
+    return seconds
+
+
+def check_size(nodes: Collection[str], *, is_cluster: bool) -> None:
+    """Raise ValueError if a setup has more nodes than a lab may have."""
+    limit, what = (MAX_CLUSTER_NODES, "cluster") if is_cluster else (MAX_NODES, "lab")
+    require(
+        len(nodes) <= limit, f"the setup has {len(nodes):,} nodes; a {what} has {limit} at most"
+    )
 
 
 def whole(told: object, name: str, least: int, most: int) -> int:
@@ -136,7 +175,7 @@ def _read(told: object, can: Collection[str]) -> Action:
         isinstance(do, str) and do in can, f"nobody can {_short(do)}; there are {', '.join(can)}"
     )
     for name in ("at", "jitter", "every"):
-        number(getattr(action, name), f"{name} of {do}")
+        duration(getattr(action, name), f"{name} of {do}")
     number(action.seconds, f"seconds of {do}", -math.inf if do == "jump" else 0.0)
     require(number(action.rate, f"rate of {do}") > 0, f"rate of {do} is above 0")
     whole(action.times, f"times of {do}", 1, LOOKS_MAX)
@@ -148,9 +187,22 @@ def _read(told: object, can: Collection[str]) -> Action:
         require(number(action.kept, f"kept of {do}") <= 1, f"kept of {do} is a share from 0 to 1")
     require(isinstance(action.wipe, bool), f"wipe of {do} is true or false")
     require(isinstance(action.options, Mapping), f"options of {do} are an object with names")
+    _check_options(action)
     sides = tuple(_names(each, "a side") for each in _list(action.sides, "sides"))
     between = _names(action.between, "between")
     return replace(action, sides=sides, between=between)
+
+
+def _check_options(action: Action) -> None:
+    """Check the options that are used before a lab's own method gets to check them."""
+    options = action.options
+    if "seconds" in options:
+        duration(options["seconds"], f"seconds of {action.do}")
+    if action.do == "say":
+        spoken(options)
+    elif action.do == "cli":
+        command = options.get("command")
+        require(isinstance(command, str), f"command of cli is text, not {_short(command)}")
 
 
 def _list(told: object, name: str) -> list[object]:

@@ -34,6 +34,7 @@ import redis
 from redislab.labs.base import Lab
 from redislab.labs.scenarios.actions import LOOKS, Action, actions_json, clocked
 from redislab.labs.scenarios.kinds import (
+    CLUSTER,
     KINDS,
     OBJECTS,
     REPLICATION,
@@ -43,7 +44,7 @@ from redislab.labs.scenarios.kinds import (
     plain,
     unfold,
 )
-from redislab.labs.scenarios.reading import number, read_actions, read_json, require
+from redislab.labs.scenarios.reading import check_size, duration, read_actions, read_json, require
 from redislab.labs.scenarios.spoken import plain_words
 from redislab.worlds.base import CLIENT
 
@@ -260,9 +261,10 @@ class Scenario:
         kind.check({"seed": seed})
         setup = kind.checked(told.get("setup", {}))
         nodes = kind.nodes(kind.usual() | setup)
+        check_size(nodes, is_cluster=kind is CLUSTER)
         actions = read_actions(told.get("actions", []), nodes, (CLIENT,), kind.can)
         last = actions[-1].at if actions else 0.0
-        seconds = number(told.get("seconds", last), "seconds")
+        seconds = duration(told.get("seconds", last), "seconds")
         return cls(seed, max(seconds, last), setup, tuple(actions), lab)
 
 

@@ -11,7 +11,6 @@ where these are shorter.
 from __future__ import annotations
 
 import base64
-import binascii
 import zlib
 from collections.abc import Callable, Mapping
 from typing import TYPE_CHECKING, Any
@@ -27,6 +26,7 @@ SPOKEN_BYTES_MAX = 16 * 1024 * 1024
 SPOKEN_TIMES_MAX = 10_000
 _SHORT_BYTES = 400
 _SHOWN_COMMANDS = 5
+_NOT_PACKED = "packed of say is no deflated text in base64"
 
 Hear = Callable[[int, bytes | None], None]
 """Takes the number of a connection, counted from 1, and what was sent.
@@ -127,10 +127,17 @@ def spoken(options: Mapping[str, Any]) -> bytes | None:
         ValueError: these are none.
     """
     if "packed" in options:
+        inflater = zlib.decompressobj()
         try:
-            return zlib.decompress(base64.b64decode(options["packed"], validate=True))
-        except (TypeError, binascii.Error, zlib.error):
-            raise ValueError("packed of say is no deflated text in base64") from None
+            packed = base64.b64decode(options["packed"], validate=True)
+            said = inflater.decompress(packed, SPOKEN_BYTES_MAX + 1)
+        except (TypeError, ValueError, zlib.error):
+            raise ValueError(_NOT_PACKED) from None
+        if len(said) > SPOKEN_BYTES_MAX:
+            raise ValueError(f"packed of say unpacks to more than {SPOKEN_BYTES_MAX:,} bytes")
+        if not inflater.eof:
+            raise ValueError(_NOT_PACKED)
+        return said
     if "commands" not in options:
         return b"" if options.get("begins") else None
     commands = options["commands"]

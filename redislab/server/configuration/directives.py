@@ -5,7 +5,8 @@ The table below is the one place that knows them (`static_configs` in `src/confi
     name/older-name  type  default  flags
 
 with two spaces or more between the parts and `-` for an empty default. Types: `bool`; `text`, or
-`text?` where empty means "not set"; `a|b|c` for a choice, `any:a|b` for several of them;
+`text?` where empty means "not set", or `password`, which may also hold NUL bytes;
+`a|b|c` for a choice, `any:a|b` for several of them;
 `int`, `memory` (5mb), `percent` (memory or 5%) and `octal` with bounds, with a `u` in front for
 numbers that Redis keeps unsigned; the rest are kinds of their own in `kinds.py`.
 
@@ -136,7 +137,7 @@ acllog-max-len  int 0..LONG  128
 enable-debug-command  no|yes|local  no  immutable
 enable-module-command  no|yes|local  no  immutable unbuilt
 enable-protected-configs  no|yes|local  no  immutable
-requirepass  text?  -  sensitive
+requirepass  password  -  sensitive
 
 # Memory and expiry
 active-defrag-cycle-max  int 1..99  25  unbuilt
@@ -210,7 +211,7 @@ save  save  3600 1 300 100 60 10000
 stop-writes-on-bgsave-error  bool  yes
 
 # Replication
-masterauth  text?  -  sensitive
+masterauth  password  -  sensitive
 masteruser  text?  -  sensitive
 min-replicas-max-lag/min-slaves-max-lag  int 0..INT  10
 min-replicas-to-write/min-slaves-to-write  int 0..INT  0
@@ -294,6 +295,7 @@ _PLAIN: dict[str, Kind] = {
     ),
     "text": Text(),
     "text?": Text(empty_is_unset=True),
+    "password": Text(empty_is_unset=True, binary=True),
     "hostname": Text("hostname", empty_is_unset=True),
     "title": Text("title"),
     "save": Save(),

@@ -22,7 +22,13 @@ from redislab.server.access.users import (
     merge_selectors,
 )
 from redislab.server.configuration.directives import DIRECTIVES, FORGOTTEN
-from redislab.server.configuration.kinds import WRONG_NUMBER, RefusedError, to_bytes, to_text
+from redislab.server.configuration.kinds import (
+    WRONG_NUMBER,
+    RefusedError,
+    c_string,
+    to_bytes,
+    to_text,
+)
 from redislab.server.files import open_text
 from redislab.server.names import VERSION
 from redislab.wire.clitext import quote
@@ -262,7 +268,7 @@ class Reader:
         if name in FORGOTTEN and len(words) == 2:
             return
         if name == "include" and len(words) == 2:
-            self._include(to_text(words[1]))
+            self._include(to_text(c_string(words[1])))
         elif name == "rename-command" and len(words) == 3:
             self._rename(words[1].lower(), words[2])
         elif name == "user" and len(words) >= 2:

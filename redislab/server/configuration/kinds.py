@@ -17,6 +17,7 @@ from typing import ClassVar, NamedTuple
 from redislab.engine.arguments import parse_float, parse_int
 from redislab.engine.errors import CommandError
 from redislab.wire.clitext import quote
+from redislab.wire.cnumbers import strtoll
 
 _UNITS = {"": 1, "b": 1, "k": 10**3, "kb": 2**10, "m": 10**6, "mb": 2**20, "g": 10**9, "gb": 2**30}
 _MEMORY = re.compile(rb"(\d*)([a-zA-Z]*)")
@@ -92,6 +93,11 @@ def to_text(word: bytes) -> str:
     return word.decode("utf-8", "surrogateescape")
 
 
+def c_string(word: bytes) -> bytes:
+    """Return the part of a word that C sees: up to its first NUL byte."""
+    return word.partition(b"\0")[0]
+
+
 def to_bytes(text: str) -> bytes:
     """The bytes that a text came from."""
     return text.encode("utf-8", "surrogateescape")
@@ -116,14 +122,20 @@ class Bool(Kind):
 
 
 class Text(Kind):
-    """Any text; a `str`. Where empty means "not set", it is not written back when empty."""
+    """Any text; a `str`. Where empty means "not set", it is not written back when empty.
 
-    def __init__(self, check: str = "", *, empty_is_unset: bool = False) -> None:
+    As in Redis it ends at a NUL byte, unless it is `binary`, as passwords are.
+    """
+
+    def __init__(
+        self, check: str = "", *, empty_is_unset: bool = False, binary: bool = False
+    ) -> None:
+        self.binary = binary
         self.check = check
         self.empty_is_unset = empty_is_unset
 
     def _parse(self, words: list[bytes], current: object, *, first: bool | None) -> str:
-        text = to_text(words[0])
+        text = to_text(words[0] if self.binary else c_string(words[0]))
         if self.check:
             _check_text(self.check, text)
         return text
@@ -277,7 +289,7 @@ def _c_number(word: bytes) -> int | None:
     """What C's strtoll makes of a whole word; the empty word is 0, None for no number."""
     if not word:
         return 0
-    return int(word) if _C_NUMBER.fullmatch(word) else None
+    return strtoll(word) if _C_NUMBER.fullmatch(word) else None
 
 
 def _c_int(value: int) -> int:
@@ -486,12 +498,13 @@ class Directory(Kind):
     """`dir`: the absolute path of a directory that exists. The process does not move there."""
 
     def _parse(self, words: list[bytes], current: object, *, first: bool | None) -> str:
-        if not words[0]:
+        name = to_text(c_string(words[0]))
+        if not name:
             raise RefusedError(os.strerror(errno.ENOENT))
-        if to_text(words[0]) == current:
+        if name == current:
             # Where the node is already: it may be on no disk of this machine.
             return str(current)
-        path = Path(str(current), to_text(words[0]))
+        path = Path(str(current), name)
         try:
             path = path.resolve(strict=True)
             if not stat.S_ISDIR(path.stat().st_mode):

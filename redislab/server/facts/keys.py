@@ -7,15 +7,13 @@ or has flags that depend on the call), a small function of the command reads the
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Sequence
 
-from redislab.engine.values import INT64_MAX, INT64_MIN
 from redislab.server.facts.model import CommandFact, KeySpec
+from redislab.wire.cnumbers import atoi
 
 KeyUse = tuple[int, tuple[str, ...]]  # position in the request, flags of the key
 _NO_FLAGS: tuple[str, ...] = ()
-_LEADING_NUMBER = re.compile(rb"\s*([+-]?\d+)")
 
 
 def has_keys(fact: CommandFact) -> bool:
@@ -90,18 +88,11 @@ def _number(word: bytes) -> int | None:
     return int(word) if plain else None
 
 
-def _leading_number(word: bytes) -> int:
-    """The number that a word begins with, 0 for none: what C's atoi says, 32 bits of 64."""
-    found = _LEADING_NUMBER.match(word)
-    number = max(min(int(found[1]), INT64_MAX), INT64_MIN) if found else 0
-    return (number + 2**31) % 2**32 - 2**31
-
-
 def _counted(at: int) -> Callable[[Sequence[bytes]], list[KeyUse]]:
     """Keys after a number of keys at a position."""
 
     def read(argv: Sequence[bytes]) -> list[KeyUse]:
-        count = _leading_number(argv[at])
+        count = atoi(argv[at])
         if not 1 <= count <= len(argv) - at - 1:
             return []
         return [(at + 1 + i, _NO_FLAGS) for i in range(count)]

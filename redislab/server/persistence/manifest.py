@@ -17,6 +17,7 @@ from dataclasses import dataclass, replace
 from typing import Literal
 
 from redislab.wire.clitext import quote
+from redislab.wire.cnumbers import strtoll
 from redislab.wire.requests import split_words
 
 Kind = Literal["b", "h", "i"]
@@ -170,7 +171,7 @@ def _with_line(manifest: Manifest, line: bytes, number: int) -> Manifest:
                 if "/" in name or "\\" in name:
                     raise fail("File can't be a path, just a filename")
             case b"seq":
-                sequence = _leading_integer(value)
+                sequence = strtoll(value)
             case b"type":
                 kind = value[:1].decode("latin-1")
             case _:
@@ -191,12 +192,3 @@ def _with_line(manifest: Manifest, line: bytes, number: int) -> Manifest:
         raise fail("Found a non-monotonic sequence number")
     increments = (*manifest.increments, file)
     return replace(manifest, increments=increments, increment_sequence=sequence)
-
-
-def _leading_integer(text: bytes) -> int:
-    """The number that a text begins with, 0 where it begins with none (`atoll`)."""
-    digits = text.lstrip()
-    sign = digits[:1] if digits[:1] in {b"-", b"+"} else b""
-    number = digits[len(sign) :]
-    end = len(number) - len(number.lstrip(b"0123456789"))
-    return int(sign + number[:end]) if end else 0

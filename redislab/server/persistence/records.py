@@ -8,6 +8,7 @@ whether the file just ends too early, which is what a crash leaves, or holds wha
 
 from __future__ import annotations
 
+from redislab.wire.cnumbers import strtoll
 from redislab.wire.resp import bulks
 
 LINE_MAX = 1023  # a comment or a length is not longer, its line end included
@@ -177,8 +178,4 @@ def _number(line: bytes) -> int:
     try:
         return int(line[1:])
     except ValueError:
-        digits = line[1:].lstrip()
-        sign = digits[:1] if digits[:1] in {b"-", b"+"} else b""
-        number = digits[len(sign) :]
-        end = len(number) - len(number.lstrip(b"0123456789"))
-        return int(sign + number[:end]) if end else 0
+        return strtoll(line[1:])

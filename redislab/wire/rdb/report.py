@@ -6,6 +6,7 @@ standard output, and exits; `checker_report` makes the same report.
 
 from __future__ import annotations
 
+from redislab.wire.cnumbers import strtoll
 from redislab.wire.rdb.faults import Ending, RdbError, shown
 from redislab.wire.rdb.opcodes import Type
 from redislab.wire.rdb.reader import Progress, RdbReader
@@ -70,14 +71,7 @@ def aux_line(name: bytes, value: bytes, now_s: int) -> str | None:
 
 def leading_integer(text: bytes) -> int:
     """The integer that a text begins with, or 0 (C's `strtoll`)."""
-    text = text.strip()
-    end = 1 if text[:1] in {b"-", b"+"} else 0
-    while text[end : end + 1].isdigit():
-        end += 1
-    try:
-        return int(text[:end])
-    except ValueError:
-        return 0
+    return strtoll(text)
 
 
 def checker_report(

@@ -1,0 +1,76 @@
+"""The cluster bus: round trips hold, and any bytes give a message or an error of the bus."""
+
+import contextlib
+from itertools import pairwise
+
+from hypothesis import given
+from hypothesis import strategies as st
+
+from redislab.wire import bus
+from redislab.wire.bus import Gossip, Header, Kind, Mark, Message, Update
+from tests.properties.strategies import damaged
+
+
+def unsigned(bits):
+    return st.integers(0, 2**bits - 1)
+
+
+names = unsigned(160).map("{:040x}".format)
+hosts = st.text("0123456789abcxyz.:-", max_size=45)
+slot_maps = st.sets(st.integers(0, bus.SLOTS - 1)).map(lambda some: sum(1 << n for n in some))
+gossip = st.builds(Gossip, names, unsigned(32), unsigned(32), hosts, *[unsigned(16)] * 4)
+headers = st.builds(
+    Header,
+    *(names, unsigned(16), st.just("") | names, slot_maps),
+    *(unsigned(64), unsigned(64), unsigned(64), hosts),
+    *(unsigned(16), unsigned(16), unsigned(16), st.booleans()),
+    st.sampled_from([0, Mark.PAUSED, Mark.FORCE_ACK]),
+)
+PING = {"gossip": st.lists(gossip, max_size=3).map(tuple), "hostname": hosts}
+PUBLISH = {"channel": st.binary(), "payload": st.binary()}
+BODIES = {
+    **dict.fromkeys([Kind.PING, Kind.PONG, Kind.MEET], PING),
+    **dict.fromkeys([Kind.PUBLISH, Kind.PUBLISHSHARD], PUBLISH),
+    Kind.FAIL: {"about": names},
+    Kind.UPDATE: {"update": st.builds(Update, names, unsigned(64), slot_maps)},
+}
+
+
+@st.composite
+def messages(draw):
+    kind = draw(st.sampled_from(Kind))
+    body = draw(st.fixed_dictionaries(BODIES.get(kind, {})))
+    header = draw(headers)
+    if body.get("hostname"):
+        header = header._replace(marks=header.marks | Mark.EXTENSIONS)
+    return Message(kind, header, **body)
+
+
+@st.composite
+def framed_garbage(draw):
+    """A frame of the right length whose kind, counts, marks or body are wrong."""
+    data = bytearray(bus.encode(draw(messages())))
+    data[bus.HEADER_BYTES :] = draw(damaged(st.just(bytes(data[bus.HEADER_BYTES :]))))
+    kind, count, extensions, marks = 13, 15, 2215, 2253
+    for offset in draw(st.sets(st.sampled_from([kind, count, extensions, marks]))):
+        data[offset] = draw(st.integers(0, 12))
+    data[4:8] = len(data).to_bytes(4, "big")
+    return bytes(data)
+
+
+@given(st.lists(messages(), min_size=1, max_size=3), st.data())
+def test_messages_survive_a_stream_that_is_split_anywhere(sent, data):
+    stream = b"".join(map(bus.encode, sent))
+    cuts = sorted(data.draw(st.lists(st.integers(0, len(stream)), max_size=4)))
+    reader = bus.BusReader()
+    pieces = [stream[start:end] for start, end in pairwise([0, *cuts, len(stream)])]
+    assert [bus.decode(frame) for piece in pieces for frame in reader.feed(piece)] == sent
+    assert reader.missing == 0
+
+
+@given(framed_garbage() | damaged(messages().map(bus.encode)) | st.binary())
+def test_any_bytes_give_messages_or_an_error_of_the_bus(stream):
+    with contextlib.suppress(bus.BusError, bus.InvalidError):
+        for frame in bus.BusReader().feed(stream):
+            message = bus.decode(frame)
+            assert bus.decode(bus.encode(message)) == message

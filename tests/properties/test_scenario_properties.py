@@ -1,0 +1,120 @@
+"""Scenarios and fault schedules: round trips hold, and any JSON gives one or a `ValueError`."""
+
+import json
+from dataclasses import fields
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from redislab.chaos.schedule import ClusterSetup, Schedule, Setup
+from redislab.labs.scenarios.actions import Action
+from redislab.labs.scenarios.kinds import KINDS, OBJECTS, OPTIONS
+from redislab.labs.scenarios.scenario import Scenario
+from tests.properties.strategies import any_input
+
+AWKWARD_VALUES = [
+    *(None, True, 0, -1, 3, 1e9, 1e308, 10**9, 10**400, float("nan"), float("inf")),
+    *("", "redis-1", "\ud800", "\0", "a\nb", [], [[]], ["redis-1"], {}, {"a": {}}, {"packed": "?"}),
+]
+json_values = st.sampled_from(AWKWARD_VALUES) | st.recursive(
+    st.none() | st.integers() | st.floats() | st.text(max_size=5),
+    lambda inner: st.lists(inner, max_size=3) | st.dictionaries(st.text(max_size=3), inner),
+    max_leaves=4,
+)
+times = st.floats(0, 1000)
+
+
+@st.composite
+def faults(draw, nodes):
+    node, at = st.sampled_from(nodes), times
+    one = (
+        st.builds(Action, at, st.sampled_from(["kill", "pause", "resume"]), node)
+        | st.builds(Action, at, st.just("restart"), node, wipe=st.booleans())
+        | st.builds(Action, at, st.just("power_off"), node, kept=st.none() | st.floats(0, 1))
+        | st.builds(Action, at, st.just("drift"), node, rate=st.floats(0.5, 2))
+        | st.builds(Action, at, st.just("jump"), node, seconds=st.floats(-100, 100))
+        | st.builds(Action, at, st.just("heal"))
+    )
+    return tuple(sorted(draw(st.lists(one, min_size=1, max_size=4)), key=lambda each: each.at))
+
+
+@st.composite
+def scenarios(draw):
+    kind = KINDS[draw(st.sampled_from(sorted(KINDS)))]
+    config = st.dictionaries(st.sampled_from(["masterauth", "save"]), st.text(max_size=8))
+    setup = draw(st.fixed_dictionaries({}, optional={"config": config}))
+    actions = draw(faults(kind.nodes(kind.usual())))
+    seed = draw(st.integers(-(2**63), 2**63))
+    return Scenario(seed, actions[-1].at + draw(times), setup, actions, kind.name)
+
+
+@st.composite
+def schedules(draw):
+    setup = draw(st.sampled_from([Setup(), ClusterSetup(), Setup(lab="stack", proxies=2)]))
+    actions = draw(faults(setup.nodes))
+    return Schedule(draw(st.integers(0, 2**32)), actions[-1].at + draw(times), setup, actions)
+
+
+def setup_names(original):
+    if isinstance(original, Schedule):
+        return [each.name for each in fields(original.setup)]
+    return [*KINDS[original.lab].usual(), *OBJECTS, *OPTIONS]
+
+
+def check(reader, text):
+    """The text is refused in one short line, or what it says can be saved and shown as code."""
+    try:
+        read = reader.from_json(text)
+    except ValueError as error:
+        assert type(error) is ValueError  # noqa: PT017 - only if it is refused
+        assert 0 < len(str(error)) < 1000  # noqa: PT017
+        return
+    assert reader.from_json(read.to_json()).to_json() == read.to_json()
+    assert "lab = " in read.code()
+
+
+@given(scenarios() | schedules())
+def test_json_is_read_as_it_was_written(original):
+    assert type(original).from_json(original.to_json()) == original
+
+
+@given(scenarios() | schedules(), st.data())
+def test_any_value_in_any_field_is_read_or_refused(original, data):
+    document = json.loads(original.to_json())
+    action = document["actions"][0]
+    can = original.setup.can if isinstance(original, Schedule) else KINDS[original.lab].can
+    action["do"] = data.draw(st.sampled_from([action["do"], *can]))
+    places = [
+        *((document, name) for name in document),
+        *((document["setup"], name) for name in setup_names(original)),
+        *((action, each.name) for each in fields(Action)),
+    ]
+    holder, name = places[data.draw(st.integers(0, len(places) - 1))]
+    holder[name] = data.draw(json_values)
+    check(type(original), json.dumps(document))
+
+
+@pytest.mark.parametrize(
+    "original",
+    [
+        *(Scenario(lab=name) for name in KINDS),
+        *(Schedule(1, 1.0, setup) for setup in (Setup(), ClusterSetup())),
+    ],
+    ids=[*KINDS, "schedule", "cluster schedule"],
+)
+def test_every_awkward_value_in_every_setting_is_read_or_refused(original):
+    document = json.loads(original.to_json())
+    for value in AWKWARD_VALUES:
+        for name in document:
+            check(type(original), json.dumps(document | {name: value}))
+        for name in setup_names(original):
+            check(
+                type(original), json.dumps(document | {"setup": document["setup"] | {name: value}})
+            )
+
+
+@given(st.data())
+def test_any_bytes_are_read_or_refused(data):
+    original = data.draw(scenarios() | schedules())
+    check(type(original), data.draw(any_input(st.just(original.to_json().encode()))))
