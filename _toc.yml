@@ -37,6 +37,7 @@ parts:
   - caption: Run it yourself
     chapters:
       - file: book/how-to-run
+      - file: book/deploy-the-stack
   - caption: Practice and teach
     chapters:
       - file: book/exercise-sheets

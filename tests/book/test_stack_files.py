@@ -1,84 +1,150 @@
-"""The files of lesson 6.2 for machines of one's own: every program takes its file."""
+"""The files of lesson 6.2 are valid, are all documented, and fit Debian's systemd units.
 
+test_stack_failures.py runs them.
+"""
+
+import getpass
+import grp
 import os
+import re
 import shutil
+import socket
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
-from redislab import RingLab
-from tests.tidy.tree import ROOT
+from tests.book.deployment import FILES, INSTALLS, PAGE, PATH, Deployment
 
-FILES = ROOT / "notebooks/06-choosing/stack"
-NEW = "192.168.200.25"
+NAMES = sorted(file.name for file in FILES.iterdir())
+SCRIPTS = [name for name in NAMES if name.endswith(".sh")]
+UNITS = Path("/lib/systemd/system")
 
 
-def run(*words, **environment):
-    """Run a program; the variables come on top of those that there are."""
-    return subprocess.run(
-        [str(word) for word in words],
-        env=os.environ | {name: str(value) for name, value in environment.items()},
-        capture_output=True,
-        text=True,
-        check=False,
+def run(*words, **options):
+    words = [str(word) for word in words]
+    return subprocess.run(words, capture_output=True, text=True, check=False, **options)
+
+
+def program(name):
+    return shutil.which(name, path=PATH) or pytest.skip(f"{name} is not installed")
+
+
+def text_of(name):
+    return (FILES / name).read_text(encoding="utf-8")
+
+
+def debian_unit(name):
+    if not (UNITS / f"{name}.service").exists():
+        pytest.skip(f"Debian's {name} is not installed")
+    return (UNITS / f"{name}.service").read_text(encoding="utf-8")
+
+
+def test_the_lesson_links_to_every_file_and_the_page_installs_it():
+    lesson = (FILES.parent / "capstone.ipynb").read_text(encoding="utf-8")
+    assert sorted(re.findall(r"\]\(stack/([^)]+)\)", lesson)) == NAMES
+    assert sorted(INSTALLS) == NAMES
+    for name, (mode, _) in INSTALLS.items():
+        assert (mode == 0o755) == (name in SCRIPTS) == os.access(FILES / name, os.X_OK), name
+
+
+def test_every_file_with_a_password_is_listed_and_not_world_readable():
+    rows = re.findall(r"(?m)^\| `(change-me[\w-]*)` \|.*\|(.*)\|$", PAGE)
+    listed = {(word, name) for word, names in rows for name in re.findall(r"`(.+?)`", names)}
+    found = {
+        (word, name) for name in NAMES for word in re.findall(r"change-me[\w-]*", text_of(name))
+    }
+    assert found == listed
+    assert {INSTALLS[name][0] for _, name in found} == {0o640}
+
+
+def test_shellcheck_accepts_every_script():
+    done = run(program("shellcheck"), "--external-sources", *SCRIPTS, cwd=FILES)
+    assert done.returncode == 0, done.stdout
+
+
+def test_our_proxy_accepts_its_file():
+    done = run(sys.executable, "-m", "redislab", "proxy", "-t", "-c", FILES / "nutcracker.yml")
+    assert "syntax is ok" in done.stderr, done.stderr
+
+
+@pytest.mark.parametrize(
+    ("role", "name"), [("server", "redis.conf"), ("sentinel", "sentinel.conf")]
+)
+def test_our_server_and_sentinel_accept_their_file(role, name, tmp_path):
+    file = Deployment(tmp_path).path(21, name)
+    file.write_text(file.read_text().replace("# replicaof", "replicaof"))
+    done = run(sys.executable, "-m", "redislab", role, file, "--maxmemory", "lots")
+    # Every line of the file was accepted: the only error is the one that was added to it.
+    assert ">>> 'maxmemory \"lots\"'" in done.stderr
+
+
+def test_keepalived_accepts_its_file(tmp_path):
+    keepalived = program("keepalived")
+    interface = next(name for _, name in reversed(socket.if_nameindex()) if name != "lo")
+    text = text_of("keepalived.conf").replace("eth0", interface)
+    text = text.replace("/usr/local/bin/check-proxy.sh", "/bin/true")
+    # keepalived 2.2.7 kills its own --config-test when it has to switch to another user.
+    user = f"script_user {getpass.getuser()} {grp.getgrgid(os.getgid()).gr_name}"
+    (tmp_path / "keepalived.conf").write_text(re.sub(r"script_user .*", user, text))
+    done = run(keepalived, "--config-test", "-f", tmp_path / "keepalived.conf")
+    assert (done.returncode, done.stderr) == (0, "")
+
+
+def test_the_drop_in_lets_sentinel_execute_all_that_its_script_needs(tmp_path):
+    assert "\nNoExecPaths=/\n" in debian_unit("redis-sentinel")
+    lines = re.findall(r"(?m)^ExecPaths=(.*)", text_of("redis-sentinel.override.conf"))
+    allowed = [Path(path) for line in lines for path in line.split()]
+    for script in re.findall(r"client-reconfig-script \S+ (/\S+)", text_of("sentinel.conf")):
+        assert Path(script) in allowed
+    shell = text_of("reconfigure-proxies.sh").splitlines()[0].removeprefix("#!")
+    assert Path(shell).resolve().name in [path.name for path in allowed]
+    # Run it with nothing else on the PATH. `true` stands in for an ssh that succeeds.
+    for path in allowed:
+        (tmp_path / path.name).symlink_to("/bin/true" if path.name == "ssh" else path)
+    done = run(
+        FILES / "reconfigure-proxies.sh", env={"PATH": str(tmp_path), "PROXIES": "127.0.0.1"}
     )
+    assert (done.returncode, done.stderr) == (0, "")
 
 
-def test_both_proxies_take_their_file():
-    ours = [sys.executable, "-m", "redislab", "proxy"]
-    for program in [ours, ["nutcracker"]] if shutil.which("nutcracker") else [ours]:
-        done = run(*program, "-t", "-c", FILES / "nutcracker.yml")
-        assert "syntax is ok" in done.stderr, done.stderr
+@pytest.mark.parametrize(
+    ("unit", "name"), [("redis-server", "redis.conf"), ("redis-sentinel", "sentinel.conf")]
+)
+def test_debians_unit_lets_redis_write_where_the_file_says(unit, name):
+    text = debian_unit(unit)
+    assert f"ExecStart=/usr/bin/{unit} {INSTALLS[name][1]} " in text
+    assert "\nUser=redis\n" in text
+    writable = re.findall(r"(?m)^ReadWrite\w+=-?(.*)", text)
+    settings = dict(re.findall(r"(?m)^(dir|logfile) (.*)", text_of(name)))
+    assert settings["dir"] in writable
+    for file in (settings["logfile"], INSTALLS[name][1]):
+        assert str(Path(file).parent) in writable
 
 
-@pytest.mark.parametrize("name", ["redis.conf", "sentinel.conf"])
-def test_servers_and_sentinels_take_their_file(name, tmp_path):
-    text = (FILES / name).read_text(encoding="utf-8")
-    text = text.replace("/usr/local/bin", str(FILES)).replace("# replicaof", "replicaof")
-    (tmp_path / name).write_text(text, encoding="utf-8")
-    program = "sentinel" if name == "sentinel.conf" else "server"
-    command = [sys.executable, "-m", "redislab", program, tmp_path / name, "--maxmemory", "lots"]
-    # Every line of the file was taken: the only mistake is the one that was added to it.
-    assert ">>> 'maxmemory \"lots\"'" in run(*command).stderr
+def test_debians_unit_for_nutcracker_lacks_what_the_drop_in_adds():
+    text = debian_unit("nutcracker")
+    assert re.findall(r"(?m)^(Restart|LimitNOFILE|StartLimit\w+)=", text) == []
+    assert "\nGroup=nutcracker\n" in text
+    [command] = re.findall(r"(?m)^ExecStart=.+", text_of("nutcracker.override.conf"))
+    assert command.replace(" --stats-addr=127.0.0.1", "") in text.splitlines()
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="the scripts are for Linux")
-def test_a_sentinel_tells_every_proxy_and_each_is_reloaded_once(tmp_path):
-    hosts = ("one", "two")
-    for host in hosts:
-        shutil.copy(FILES / "nutcracker.yml", tmp_path / host)
-    ssh = tmp_path / "ssh"  # in place of the real one: it runs the command here
-    ssh.write_text(
-        "#!/bin/sh\n"
-        'while [ "$1" = -o ]; do shift 2; done\n'
-        '[ -e "$HOSTS/$1" ] || exit 255\n'
-        f'FILE="$HOSTS/$1" RELOAD="tee -a $HOSTS/$1.reloads" "{FILES}/move-shard.sh" "$3" "$4" "$5"'
-        " <<A\nreload\nA\n"
-    )
-    ssh.chmod(0o755)
-    cli = tmp_path / "redis-cli"  # in place of the Sentinel, which knows better than the arguments
-    cli.write_text(f'#!/bin/sh\n[ "$5" = shard-2 ] && echo {NEW} && echo 6379\n')
-    cli.chmod(0o755)
-    words = ["shard-2", "leader", "start", "192.168.200.22", "6379", "192.168.200.28", "6379"]
-    where = {"PATH": f"{tmp_path}:{os.environ['PATH']}", "HOSTS": tmp_path}
-    for _ in range(2):  # another Sentinel says the same
-        done = run(FILES / "reconfigure-proxies.sh", *words, PROXIES=" ".join(hosts), **where)
-        assert done.returncode == 0, done.stderr
-    for host in hosts:
-        text = (tmp_path / host).read_text(encoding="utf-8")
-        assert f"    - {NEW}:6379:1 shard-2\n" in text
-        assert "    - 192.168.200.21:6379:1 shard-1\n" in text
-        assert (tmp_path / f"{host}.reloads").read_text(encoding="utf-8") == "reload\n"
-    # Sentinel runs it again if a proxy could not be reached.
-    done = run(FILES / "reconfigure-proxies.sh", *words, PROXIES="one gone two", **where)
-    assert done.returncode == 1
-
-
-@pytest.mark.skipif(shutil.which("redis-cli") is None, reason="no redis-cli")
-def test_the_check_tells_a_proxy_that_answers_from_one_that_does_not():
-    with RingLab(world="live", shards=1, password="change-me") as lab:
-        port = lab.proxies[0].port
-        assert run(FILES / "check-proxy.sh", PORT=port).returncode == 0
-        lab.kill("proxy-1")
-        assert run(FILES / "check-proxy.sh", PORT=port).returncode == 1
+def test_systemd_accepts_every_unit_and_drop_in(tmp_path):
+    analyze = program("systemd-analyze")
+    units = []
+    for name in NAMES:
+        _, is_unit, path = INSTALLS[name][1].partition("/etc/systemd/system/")
+        if is_unit:
+            units.append(path.partition(".d/")[0])
+            if path.endswith(".conf"):
+                debian_unit(units[-1].removesuffix(".service"))
+            (tmp_path / path).parent.mkdir(exist_ok=True)
+            (tmp_path / path).write_text(text_of(name).replace("/usr/local/bin", str(FILES)))
+    assert len(units) == 5
+    environment = os.environ | {"SYSTEMD_UNIT_PATH": f"{tmp_path}:"}
+    done = run(analyze, "verify", "--man=no", *units, env=environment)
+    # A misspelled setting is only a warning, which names the file.
+    assert done.returncode == 0, done.stderr
+    assert str(tmp_path) not in done.stderr

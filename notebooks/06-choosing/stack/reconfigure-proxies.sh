@@ -1,13 +1,24 @@
 #!/bin/sh
-# Sentinel's client-reconfig-script: tells all proxies where a shard is now.
-# $1 is the name of the shard. The other arguments have its new address, but
-# Sentinel runs a script that has failed again, with the old arguments. By then
-# there may be another master. So this asks the Sentinel of this host.
-set -- "$1" $(redis-cli -p "${PORT:-26379}" SENTINEL GET-MASTER-ADDR-BY-NAME "$1")
-[ $# = 3 ] || exit 1
-code=0
+# Sentinel's client-reconfig-script: makes every proxy run sync-shards.sh.
+#
+# Sentinel passes the new master's address, but we ignore it. Three Sentinels
+# call this script and retry it for hours, so calls arrive twice, late and out
+# of order. "Look again" is the one message that is never out of date.
+
+# Call all proxies at once, so that a dead one doesn't delay the others. The
+# timeout is below the 60 seconds after which Sentinel kills a script.
+pids=
 for proxy in ${PROXIES:-192.168.200.11 192.168.200.12}; do
-  ssh -o BatchMode=yes -o ConnectTimeout=2 "$proxy" \
-    /usr/local/bin/move-shard.sh "$1" "$2" "$3" </dev/null || code=1
+  timeout 50 ssh -o BatchMode=yes -o ConnectTimeout=2 -o User=failover \
+    -o IdentityFile=/etc/redis/failover_key -o StrictHostKeyChecking=yes \
+    "$proxy" /usr/local/bin/sync-shards.sh </dev/null &
+  pids="$pids $!"
 done
-exit $code  # after a 1, Sentinel runs this again in 30 seconds
+
+# Sentinel retries after exit status 1 (first in 30 seconds), but not after 2
+# or more, such as ssh's 255.
+status=0
+for pid in $pids; do
+  wait "$pid" || status=1
+done
+exit "$status"

@@ -1,0 +1,22 @@
+#!/bin/sh
+# On a proxy: ask-sentinels.sh <shard>...
+# Prints "<shard> <ip> <port>" for each shard whose master a majority of the
+# Sentinels agrees on. One Sentinel isn't enough: it may have missed a failover.
+set -eu
+file=${FILE:-/etc/nutcracker/nutcracker.yml}
+# shellcheck source=sentinels.env
+. "$(dirname "$file")/sentinels.env"
+# Unlike `redis-cli -a`, this keeps the password out of `ps`.
+export REDISCLI_AUTH="$SENTINEL_PASSWORD"
+total=$(echo "$SENTINELS" | wc -w)
+
+# Ask in parallel, so that dead Sentinels cost one second in all. Each answer
+# becomes one line, and `uniq -c` counts the votes.
+for shard in "$@"; do
+  for sentinel in $SENTINELS; do
+    timeout 1 redis-cli -h "${sentinel%:*}" -p "${sentinel#*:}" --user proxy \
+      SENTINEL GET-MASTER-ADDR-BY-NAME "$shard" |
+      awk -v line="$shard" '{ line = line " " $0 } END { print line }' &
+  done
+done | sort | uniq -c |
+  awk -v total="$total" '$1 > total / 2 && $4 ~ /^[0-9]+$/ { print $2, $3, $4 }'

@@ -1,0 +1,288 @@
+"""Run the files of lesson 6.2 with the real programs, on loopback.
+
+Every host is a folder. It gets each file of the lesson at the path and with the mode that
+book/deploy-the-stack.md gives, and only addresses and paths are replaced. Two programs are
+stand-ins: `ssh` runs the command in another host's folder, and `systemctl` restarts the host's real
+nutcracker.
+"""
+
+import contextlib
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
+
+from redislab.worlds.ports import free_port
+from tests.patience import PATIENCE, until
+from tests.tidy.tree import ROOT
+
+FILES = ROOT / "notebooks/06-choosing/stack"
+PAGE = (ROOT / "book/deploy-the-stack.md").read_text(encoding="utf-8")
+INSTALLS = {
+    name: (int(mode, 8), path)
+    for mode, name, path in re.findall(r"(?m)^install -m (\d+) .*?(\S+) (/\S+)$", PAGE)
+}
+"""The mode and the destination of each file, by its name."""
+
+# Hosts are named by the last number of their address in the files.
+PROXIES, SENTINELS = (11, 12), (31, 32, 33)
+MASTERS = {"shard-1": 21, "shard-2": 22, "shard-3": 23}
+REPLICAS = {24: 21, 27: 21, 25: 22, 28: 22, 26: 23, 29: 23}
+PASSWORD, SENTINEL_PASSWORD = "change-me", "change-me-sentinel"
+KEYS = [f"key:{n}" for n in range(20)]  # enough to reach every shard
+
+PATH = f"{os.environ['PATH']}{os.pathsep}/usr/sbin"
+NEEDS_PROGRAMS = [
+    pytest.mark.redis,
+    pytest.mark.nutcracker,
+    pytest.mark.skipif(sys.platform != "linux", reason="the scripts are for Linux"),
+    *(
+        pytest.mark.skipif(not shutil.which(name, path=PATH), reason=f"{name} is not installed")
+        for name in ("redis-server", "redis-sentinel", "redis-cli", "nutcracker")
+    ),
+]
+
+SSH = """#!/bin/sh
+while [ "$1" = -o ]; do shift 2; done
+target=$HOST/../${1##*.}
+command=${2#"$HOST"}
+shift 2
+[ -e "$target/ssh-fails" ] && exit 255
+if [ -e "$target/ssh-hangs" ]; then
+  while [ -e "$target/ssh-hangs" ]; do sleep 0.05; done
+  exit 255
+fi
+HOST=$(realpath "$target") exec "$target$command" "$@"
+"""
+
+SYSTEMCTL = """#!/bin/sh
+[ "$2" = nutcracker ] || exit 5
+cd "$HOST" || exit 1
+read -r port stats <ports
+listens() { redis-cli -p "$1" </dev/null 2>&1 PING | grep -qv 'Connection refused'; }
+echo "$1" >>systemctl.log
+[ -e systemctl-fails ] && exit 1
+if [ -e systemctl-hangs ]; then
+  while [ -e systemctl-hangs ]; do sleep 0.05; done
+  exit 1
+fi
+if [ -e nutcracker.pid ]; then
+  pid=$(cat nutcracker.pid)
+  rm nutcracker.pid
+  kill -KILL "$pid"
+  while listens "$port"; do sleep 0.01; done
+fi
+[ "$1" = stop ] && exit 0
+setsid nutcracker -c etc/nutcracker/nutcracker.yml -o nutcracker.log -p /dev/null \\
+  -a 127.0.0.1 -s "$stats" </dev/null >/dev/null 2>&1 &
+echo $! >nutcracker.pid
+until listens "$port"; do
+  [ -e "/proc/$!/exe" ] || { rm nutcracker.pid; exit 1; }
+  sleep 0.01
+done
+"""
+
+
+class Deployment:
+    """The hosts of the stack. Nothing runs until `start` names it."""
+
+    def __init__(self, folder):
+        self.folder = folder
+        hosts = (*PROXIES, *MASTERS.values(), *REPLICAS, *SENTINELS)
+        self.ports = {host: free_port() for host in hosts}
+        self._processes = {}
+        self._scripts = []
+        (folder / "bin").mkdir()
+        for name, text in (("ssh", SSH), ("systemctl", SYSTEMCTL)):
+            (folder / "bin" / name).write_text(text, encoding="utf-8")
+            (folder / "bin" / name).chmod(0o755)
+        for host in hosts:
+            for path in ("var/lib/redis", "var/log/redis"):
+                (self.root(host) / path).mkdir(parents=True)
+            for file in FILES.iterdir():
+                self._install(host, file)
+        for proxy in PROXIES:
+            (self.root(proxy) / "ports").write_text(f"{self.ports[proxy]} {free_port()}\n")
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        for process in (*self._scripts, *self._processes.values()):
+            end(process)
+        for proxy in PROXIES:
+            self.repair(proxy)
+            self.kill(proxy)
+
+    def root(self, host):
+        return self.folder / str(host)
+
+    def path(self, host, name):
+        """Return where a file of the lesson is installed on a host."""
+        return self.root(host) / INSTALLS[name][1].lstrip("/")
+
+    def address(self, host):
+        return f"127.0.0.{host}", self.ports[host]
+
+    def start(self, *hosts, replicate=False):
+        """Start the hosts' programs. Without `replicate`, every server is a master."""
+        for host in hosts:
+            if host in PROXIES:
+                assert self.run(host, self.folder / "bin/systemctl", "restart", "nutcracker").ok
+                (self.root(host) / "systemctl.log").write_text("")
+                continue
+            program = "sentinel" if host in SENTINELS else "server"
+            file = self.path(host, "sentinel.conf" if host in SENTINELS else "redis.conf")
+            if replicate:
+                line = "replicaof {} {}".format(*self.address(REPLICAS[host]))
+                file.write_text(re.sub(r"# replicaof .*", line, file.read_text()))
+            self._processes[host] = self._popen(host, [f"redis-{program}", file])
+        for host in hosts:
+            until(lambda host=host: self._answers(host), f"host {host} did not start")
+
+    def kill(self, *hosts):
+        for host in hosts:
+            if host in PROXIES:
+                self.run(host, self.folder / "bin/systemctl", "stop", "nutcracker")
+            else:
+                end(self._processes.pop(host))
+
+    def hang(self, *hosts):
+        """Suspend the hosts' programs: they accept connections but never answer."""
+        for host in hosts:
+            pid_file = self.root(host) / "nutcracker.pid"
+            pid = int(pid_file.read_text()) if host in PROXIES else self._processes[host].pid
+            os.kill(pid, signal.SIGSTOP)
+
+    def fault(self, proxy, name):
+        """Inject a fault: ssh-fails, ssh-hangs, systemctl-fails or systemctl-hangs."""
+        (self.root(proxy) / name).touch()
+
+    def repair(self, proxy):
+        for pattern in ("*-fails", "*-hangs"):
+            for file in self.root(proxy).glob(pattern):
+                file.unlink()
+
+    def spawn(self, host, program, *words, **variables):
+        """Start a script of the lesson, given by its name, or any program, given by its path."""
+        path = program if isinstance(program, Path) else self.path(host, program)
+        self._scripts.append(self._popen(host, [path, *words], subprocess.PIPE, **variables))
+        return self._scripts[-1]
+
+    def run(self, host, program, *words, **variables):
+        return Result(self.spawn(host, program, *words, **variables))
+
+    def move(self, proxy, shard, server, **variables):
+        return self.run(proxy, "move-shard.sh", shard, *self.address(server), **variables)
+
+    def notify(self, sentinel, shard, old, new):
+        """Start the client-reconfig-script with the arguments that Sentinel gives it."""
+        words = (shard, "leader", "start", *self.address(old), *self.address(new))
+        return self.spawn(sentinel, "reconfigure-proxies.sh", *words)
+
+    def point(self, sentinels, shard, server):
+        """Make some Sentinels name another master, without the wait for a failover."""
+        for sentinel in sentinels:
+            self.ask(sentinel, "SENTINEL", "REMOVE", shard)
+            self.ask(sentinel, "SENTINEL", "MONITOR", shard, *self.address(server), 2)
+
+    def client(self, host, **options):
+        options.setdefault("password", SENTINEL_PASSWORD if host in SENTINELS else PASSWORD)
+        return redis.Redis(
+            port=self.ports[host],
+            host="127.0.0.1",
+            protocol=2,
+            driver_info=None,  # nutcracker closes the connection on CLIENT SETINFO
+            decode_responses=True,
+            socket_timeout=10 * PATIENCE,
+            retry=Retry(NoBackoff(), 0),
+            **options,
+        )
+
+    def ask(self, host, *words, **options):
+        """Send one command on a new connection."""
+        with self.client(host, **options) as client:
+            return client.execute_command(*words)
+
+    def routes(self, proxy):
+        """Return the servers that the running proxy sends keys to; None stands for errors."""
+        hosts = {str(port): host for host, port in self.ports.items()}
+        script = "return string.match(redis.call('INFO', 'server'), 'tcp_port:(%d+)')"
+        found = set()
+        for key in KEYS:
+            try:
+                found.add(hosts[self.ask(proxy, "EVAL", script, 1, key)])
+            except redis.RedisError:
+                found.add(None)
+        return found
+
+    def restarts(self, proxy):
+        """Return how often the scripts have tried to restart a proxy."""
+        return (self.root(proxy) / "systemctl.log").read_text().count("restart")
+
+    def _install(self, host, file):
+        text = file.read_text(encoding="utf-8")
+        text = re.sub(r"(?m)^(bind 192\.168\.200\.)\d+", rf"\g<1>{host}", text)
+        text = re.sub(
+            r"(192\.168\.200\.(\d+)[ :])2?6379",
+            lambda match: f"{match[1]}{self.ports[int(match[2])]}",
+            text,
+        )
+        text = re.sub(r"\b(2?6379|22121)\b", str(self.ports[host]), text)
+        text = text.replace("192.168.200.", "127.0.0.").replace("0.0.0.0", "127.0.0.1")
+        text = re.sub(r"/(etc|var|usr/local)/", rf"{self.root(host)}\g<0>", text)
+        path = self.path(host, file.name)
+        path.parent.mkdir(parents=True, exist_ok=True)
+        path.write_text(text, encoding="utf-8")
+        path.chmod(INSTALLS[file.name][0])
+
+    def _popen(self, host, words, output=subprocess.DEVNULL, **variables):
+        environment = {"PATH": f"{self.folder / 'bin'}:{PATH}", "HOST": self.root(host)} | variables
+        return subprocess.Popen(
+            [str(word) for word in words],
+            env={name: str(value) for name, value in environment.items()},
+            cwd=self.root(host),
+            stdin=subprocess.DEVNULL,
+            stdout=output,
+            stderr=subprocess.STDOUT,
+            text=True,
+            start_new_session=True,
+        )
+
+    def _answers(self, host):
+        try:
+            return self.ask(host, "PING")
+        except redis.AuthenticationError:
+            return True
+        except redis.ConnectionError:
+            return False
+
+
+class Result:
+    """The exit status and the output of a script, once it has ended."""
+
+    def __init__(self, process):
+        self.output = process.communicate(timeout=20 * PATIENCE)[0]
+        self.status = process.returncode
+        self.ok = self.status == 0
+
+    def __repr__(self):
+        return f"<exit status {self.status}: {self.output!r}>"
+
+
+def end(process):
+    """Kill a process that a test started, with its process group."""
+    if process.poll() is None:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(process.pid, signal.SIGKILL)
+        process.wait()
+    if process.stdout:
+        process.stdout.close()

@@ -1,0 +1,335 @@
+"""The files of lesson 6.2, with real servers, Sentinels and proxies, through their failures."""
+
+import contextlib
+from pathlib import Path
+
+import pytest
+import redis
+
+from tests.book.deployment import (
+    KEYS,
+    MASTERS,
+    NEEDS_PROGRAMS,
+    PASSWORD,
+    PROXIES,
+    REPLICAS,
+    SENTINELS,
+    Deployment,
+    Result,
+    end,
+)
+from tests.patience import until
+
+pytestmark = NEEDS_PROGRAMS
+
+
+@pytest.fixture
+def hosts(tmp_path):
+    with Deployment(tmp_path) as deployment:
+        yield deployment
+
+
+@pytest.fixture
+def proxy(hosts):
+    """Proxy 11 and the three masters, plus 24 to 26 as spare masters to move shards to."""
+    hosts.start(*MASTERS.values(), 24, 25, 26, 11)
+    return hosts
+
+
+@pytest.fixture
+def stack(proxy):
+    """The same with the Sentinels and the second proxy. No replicas, so no failover can happen."""
+    proxy.start(*SENTINELS, 12)
+    return proxy
+
+
+def check_passes(stack, proxy, *words):
+    # Like keepalived, ask again: a busy machine can exceed the script's own timeouts.
+    until(
+        lambda: stack.run(proxy, "check-proxy.sh", *words).ok,
+        lambda: repr(stack.run(proxy, "check-proxy.sh", *words)),
+    )
+
+
+def check_fails(stack, proxy, reason, *words):
+    def fails_for_that_reason():
+        result = stack.run(proxy, "check-proxy.sh", *words)
+        assert result.status == 1, result
+        return reason in result.output
+
+    until(fails_for_that_reason, f"the check never said: {reason}")
+
+
+def check_notification_succeeds(stack, *words):
+    # Like Sentinel, retry after a failure.
+    until(lambda: Result(stack.notify(*words)).ok, "reconfigure-proxies.sh keeps failing")
+
+
+class TestConfiguration:
+    def test_sentinel_refuses_commands_without_its_password(self, hosts):
+        def check_refusals():
+            for password in (None, PASSWORD):
+                with pytest.raises(redis.AuthenticationError):
+                    hosts.ask(31, "SENTINEL", "REMOVE", "shard-1", password=password)
+            lookup = {"username": "proxy", "password": "change-me-lookup"}
+            for command in ("REMOVE shard-1", "FAILOVER shard-1", "SET shard-1 quorum 1"):
+                with pytest.raises(redis.exceptions.NoPermissionError):
+                    hosts.ask(31, "SENTINEL", *command.split(), **lookup)
+            assert hosts.ask(31, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "shard-1", **lookup)
+
+        hosts.start(31)
+        check_refusals()
+        # Once more from the file as Sentinel has rewritten it.
+        hosts.ask(31, "SENTINEL", "FLUSHCONFIG")
+        hosts.kill(31)
+        hosts.start(31)
+        check_refusals()
+
+    @pytest.mark.parametrize("host", [21, 31])
+    def test_a_program_listens_only_on_its_own_addresses(self, hosts, host):
+        hosts.start(host)
+        ip, port = hosts.address(host)
+        rows = [
+            line.split()
+            for table in Path("/proc/net").glob("tcp*")
+            for line in table.read_text().splitlines()[1:]
+        ]
+        bound = {row[1][:-5] for row in rows if row[3] == "0A" and row[1].endswith(f":{port:04X}")}
+        assert {".".join(map(str, bytes.fromhex(each)[::-1])) for each in bound} == {
+            ip,
+            "127.0.0.1",
+        }
+
+    def test_a_server_has_limits_and_refuses_writes_without_a_replica(self, hosts):
+        hosts.start(21)
+        with hosts.client(21) as client:
+            settings = client.config_get("*")
+            assert int(settings["maxmemory"]) > 0
+            assert settings["maxmemory-policy"] == "noeviction"
+            assert int(settings["repl-backlog-size"]) > 2**20
+            assert (hosts.root(21) / "var/lib/redis/appendonlydir").is_dir()
+            with pytest.raises(redis.ResponseError, match="NOREPLICAS"):
+                client.set("key", "value")
+
+
+@pytest.mark.slow
+def test_a_real_failover_moves_one_proxy_at_once_and_the_other_when_it_returns(hosts):
+    def replicas_online(server):
+        info = hosts.ask(server, "INFO", "replication")
+        return info.get("min_slaves_good_slaves", 0)
+
+    def knows_everyone(sentinel):
+        with hosts.client(sentinel) as client:
+            shards = client.sentinel_masters().values()
+        return all((each["num-slaves"], each["num-other-sentinels"]) == (2, 2) for each in shards)
+
+    hosts.start(*MASTERS.values(), *PROXIES)
+    hosts.start(*REPLICAS, replicate=True)
+    until(lambda: all(replicas_online(master) == 2 for master in MASTERS.values()), "no replicas")
+    hosts.start(*SENTINELS)
+    until(lambda: all(map(knows_everyone, SENTINELS)), "the Sentinels did not find each other")
+    for sentinel in SENTINELS:
+        hosts.ask(sentinel, "SENTINEL", "DEBUG", "SCRIPT-RETRY-DELAY", 500)  # instead of 30 seconds
+    for key in KEYS:
+        hosts.ask(11, "SET", key, key)
+    until(lambda: hosts.ask(25, "DBSIZE") == hosts.ask(28, "DBSIZE") == hosts.ask(22, "DBSIZE"))
+
+    # The host of the preferred proxy is down while a master dies.
+    hosts.fault(11, "ssh-fails")
+    hosts.kill(11, 22)
+    # After a split vote, the next election is a minute later.
+    until(lambda: hosts.restarts(12), "the failover did not reach the proxy", seconds=90)
+    until(lambda: None not in hosts.routes(12), "the proxy has a dead shard")
+    [promoted] = hosts.routes(12) - {21, 23}
+    assert REPLICAS[promoted] == 22
+    assert [hosts.ask(12, "GET", key) for key in KEYS] == KEYS
+    until(lambda: replicas_online(promoted), "the other replica does not follow")
+    assert all(hosts.ask(12, "SET", key, "new") for key in KEYS)
+    check_passes(hosts, 12)
+
+    # It returns with its old file. So does the old master, which still believes it is one.
+    hosts.start(11)
+    check_fails(hosts, 11, "shard-2 may have moved")
+    hosts.start(22)
+    check_fails(hosts, 11, "shard-2 may have moved")
+
+    # The Sentinels' own retries bring it up to date.
+    hosts.repair(11)
+    check_passes(hosts, 11)
+    assert hosts.routes(11) == {21, promoted, 23}
+    assert [hosts.restarts(proxy) for proxy in PROXIES] == [1, 1]
+
+
+class TestMove:
+    def test_a_failed_restart_is_retried(self, proxy):
+        proxy.fault(11, "systemctl-fails")
+        assert proxy.move(11, "shard-2", 25).status == 1
+        assert proxy.move(11, "shard-2", 25).status == 1
+        assert proxy.routes(11) == {21, 22, 23}
+        check_fails(proxy, 11, "has not loaded its new file")
+        proxy.repair(11)
+        assert proxy.move(11, "shard-2", 25).ok
+        assert proxy.routes(11) == {21, 25, 23}
+        assert proxy.move(11, "shard-2", 25).ok
+        assert proxy.restarts(11) == 3, "the last move had nothing to do"
+
+    def test_a_hung_restart_times_out_and_is_retried(self, proxy):
+        proxy.fault(11, "systemctl-hangs")
+        assert proxy.move(11, "shard-2", 25, RELOAD_TIMEOUT=0.2).status == 1
+        proxy.repair(11)
+        assert proxy.move(11, "shard-2", 25).ok
+        assert proxy.routes(11) == {21, 25, 23}
+
+    def test_a_move_that_was_killed_is_retried(self, proxy):
+        proxy.fault(11, "systemctl-hangs")
+        move = proxy.spawn(11, "move-shard.sh", "shard-2", *proxy.address(25))
+        until(lambda: proxy.restarts(11), "the move never got to the restart")
+        end(move)
+        # The restart that it left behind still hangs, and must not hold the lock.
+        assert "did not restart" in proxy.move(11, "shard-2", 25, RELOAD="false").output
+        proxy.repair(11)
+        assert proxy.move(11, "shard-2", 25).ok
+        assert proxy.routes(11) == {21, 25, 23}
+
+    def test_concurrent_moves_lose_no_edit_and_restart_once_each(self, proxy):
+        for servers in [(24, 25, 26), (21, 22, 23)] * 2:
+            before = proxy.restarts(11)
+            moves = [
+                proxy.spawn(11, "move-shard.sh", shard, *proxy.address(server))
+                for _ in range(4)
+                for shard, server in zip(MASTERS, servers, strict=True)
+            ]
+            assert [result for result in map(Result, moves) if not result.ok] == []
+            assert proxy.routes(11) == set(servers)
+            assert proxy.restarts(11) - before == 3
+
+    def test_bad_arguments_change_nothing(self, proxy):
+        file = proxy.path(11, "nutcracker.yml")
+        before = file.read_text()
+        ip, port = proxy.address(25)
+        shards = ("", "shard-4", "shard", "shard-.", ".*", "shard-2 ", "shard-2\nshard-1")
+        ips = ("", "127.0.0", "127.0.0.256", "127.0.0.025", "::1", "&", f"{ip}/8", f"{ip}\nx")
+        ports = ("", 0, -1, 65536, "9" * 30, "port", f"{port}:1")
+        for words in (
+            *[(), ("shard-2",), ("shard-2", ip), ("shard-2", ip, port, "more")],
+            *[(bad, ip, port) for bad in shards],
+            *[("shard-2", bad, port) for bad in ips],
+            *[("shard-2", ip, bad) for bad in ports],
+        ):
+            result = proxy.run(11, "move-shard.sh", *words)
+            assert (result.status, file.read_text(), proxy.restarts(11)) == (2, before, 0), words
+            assert result.output.startswith("move-shard.sh: ")
+
+    def test_a_move_changes_only_the_address(self, proxy):
+        file = proxy.path(11, "nutcracker.yml")
+        old, new = ("{}:{}".format(*proxy.address(server)) for server in (22, 25))
+        line = f"    - {old}:2 shard-2  # rack B\n"
+        before = file.read_text().replace(f"    - {old}:1 shard-2\n", f"#{line}{line}")
+        file.write_text(before)
+        assert proxy.move(11, "shard-2", 25).ok
+        assert file.read_text() == before.replace(f"\n{line}", f"\n{line.replace(old, new)}")
+        assert file.stat().st_mode & 0o777 == 0o640
+
+    def test_a_working_proxy_is_not_restarted_with_an_invalid_file(self, proxy):
+        file = proxy.path(11, "nutcracker.yml")
+        file.write_text(file.read_text().replace("timeout:", "timeuot:"))
+        assert proxy.move(11, "shard-2", 25).status == 1
+        assert proxy.routes(11) == {21, 22, 23}
+
+
+class TestNotification:
+    def test_late_and_repeated_calls_do_not_move_a_shard_back(self, stack):
+        # Sentinel 33 has missed the failover, and retries the call for an earlier one.
+        stack.point((31, 32), "shard-2", 25)
+        check_notification_succeeds(stack, 31, "shard-2", 22, 25)
+        calls = [stack.notify(33, "shard-2", 24, 22), stack.notify(32, "shard-2", 22, 25)]
+        assert {Result(call).status for call in calls} <= {0, 1}
+        check_notification_succeeds(stack, 33, "shard-2", 24, 22)
+        for proxy in PROXIES:
+            assert (stack.routes(proxy), stack.restarts(proxy)) == ({21, 25, 23}, 1)
+
+    def test_nothing_moves_without_a_majority_of_sentinels(self, stack):
+        stack.point([31], "shard-2", 25)
+        stack.kill(32, 33)
+        assert Result(stack.notify(31, "shard-2", 22, 25)).status == 1
+        assert [stack.routes(proxy) for proxy in PROXIES] == [{21, 22, 23}] * 2
+
+    @pytest.mark.parametrize("fault", ["ssh-fails", "systemctl-fails"])
+    def test_a_failing_proxy_host_is_retried_and_does_not_stop_the_other(self, stack, fault):
+        stack.point(SENTINELS, "shard-2", 25)
+        stack.fault(11, fault)
+        assert Result(stack.notify(31, "shard-2", 22, 25)).status == 1
+        assert [stack.routes(proxy) for proxy in PROXIES] == [{21, 22, 23}, {21, 25, 23}]
+        check_fails(stack, 11, "check-proxy.sh: ")
+        stack.repair(11)
+        check_notification_succeeds(stack, 31, "shard-2", 22, 25)
+        assert stack.routes(11) == {21, 25, 23}
+
+    def test_a_hung_proxy_host_and_a_hung_sentinel_do_not_block_the_other_proxy(self, stack):
+        stack.point(SENTINELS, "shard-2", 25)
+        stack.fault(11, "ssh-hangs")
+        stack.hang(33)
+        call = stack.notify(31, "shard-2", 22, 25)
+        until(lambda: stack.routes(12) == {21, 25, 23}, "the second proxy was not moved")
+        assert call.poll() is None
+
+
+class TestCheck:
+    @pytest.mark.parametrize("fault", ["kill", "hang"])
+    def test_passes_until_every_shard_is_down(self, stack, fault):
+        getattr(stack, fault)(21, 22)
+        for proxy in PROXIES:
+            check_passes(stack, proxy)
+            check_passes(stack, proxy, "--allow-stale")
+        getattr(stack, fault)(23)
+        check_fails(stack, 11, "no master answers")
+        check_fails(stack, 11, "no master answers", "--allow-stale")
+
+    @pytest.mark.parametrize("fault", ["kill", "hang"])
+    def test_fails_when_the_proxy_is_down(self, proxy, fault):
+        check_passes(proxy, 11, "--allow-stale")
+        getattr(proxy, fault)(11)
+        check_fails(proxy, 11, "the proxy does not answer", "--allow-stale")
+
+    def test_a_stale_proxy_fails_until_the_timer_has_run(self, stack):
+        stack.point(SENTINELS, "shard-2", 25)
+        check_fails(stack, 11, "shard-2 may have moved")
+        check_passes(stack, 11, "--allow-stale")  # it can still serve if the other proxy dies
+        command = stack.path(11, "sync-shards.service").read_text().split("ExecStart=")[1].strip()
+        until(lambda: stack.run(11, Path(command)).ok, "sync-shards.sh keeps failing")
+        check_passes(stack, 11)
+        assert stack.routes(11) == {21, 25, 23}
+
+    def test_without_sentinels_the_servers_say_which_proxy_is_stale(self, proxy):
+        proxy.start(12)
+        proxy.ask(22, "REPLICAOF", *proxy.address(25))
+        assert proxy.move(12, "shard-2", 25).ok
+        check_passes(proxy, 12)
+        check_fails(proxy, 11, "shard-2 may have moved")
+
+
+def command_lines(session):
+    """Return the command line of every process in a session, as `ps` shows it."""
+    found = []
+    for folder in Path("/proc").glob("[0-9]*"):
+        with contextlib.suppress(OSError):
+            if int((folder / "stat").read_text().rpartition(")")[2].split()[3]) == session:
+                found.append((folder / "cmdline").read_text().replace("\0", " "))
+    return found
+
+
+@pytest.mark.parametrize(
+    ("hung", "command"), [((11,), "PING"), ((21,), "ROLE"), (SENTINELS, "GET-MASTER-ADDR-BY-NAME")]
+)
+def test_no_password_is_visible_in_ps(stack, hung, command):
+    def catch_redis_cli():
+        check = stack.spawn(11, "check-proxy.sh")
+        while check.poll() is None:
+            lines = command_lines(check.pid)
+            if any(line.startswith("redis-cli") and command in line for line in lines):
+                return lines
+        return None
+
+    stack.hang(*hung)  # so that redis-cli stays long enough to be seen
+    lines = until(catch_redis_cli, f"no redis-cli sent {command}")
+    assert [line for line in lines if PASSWORD in line] == []  # all placeholders begin with it
