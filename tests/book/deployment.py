@@ -74,6 +74,8 @@ if [ -e systemctl-hangs ]; then
   while [ -e systemctl-hangs ]; do sleep 0.05; done
   exit 1
 fi
+exec 7>systemctl.lock
+flock 7 # systemd also runs one job at a time for each unit
 if [ -e nutcracker.pid ]; then
   pid=$(cat nutcracker.pid)
   rm nutcracker.pid
@@ -82,7 +84,7 @@ if [ -e nutcracker.pid ]; then
 fi
 [ "$1" = stop ] && exit 0
 setsid nutcracker -c etc/nutcracker/nutcracker.yml -o nutcracker.log -p /dev/null \\
-  -a 127.0.0.1 -s "$stats" </dev/null >/dev/null 2>&1 &
+  -a 127.0.0.1 -s "$stats" </dev/null >/dev/null 2>&1 7>&- &
 echo $! >nutcracker.pid
 until listens "$port"; do
   [ -e "/proc/$!/exe" ] || { rm nutcracker.pid; exit 1; }

@@ -11,11 +11,13 @@ import shutil
 import socket
 import subprocess
 import sys
+import time
 from pathlib import Path
 
 import pytest
 
 from tests.book.deployment import FILES, INSTALLS, PAGE, PATH, Deployment
+from tests.ring.vrrp.segment import Segment, why_not
 
 NAMES = sorted(file.name for file in FILES.iterdir())
 SCRIPTS = [name for name in NAMES if name.endswith(".sh")]
@@ -90,6 +92,31 @@ def test_keepalived_accepts_its_file(tmp_path):
     (tmp_path / "keepalived.conf").write_text(re.sub(r"script_user .*", user, text))
     done = run(keepalived, "--config-test", "-f", tmp_path / "keepalived.conf")
     assert (done.returncode, done.stderr) == (0, "")
+
+
+@pytest.mark.slow
+@pytest.mark.turns(5)
+def test_keepalived_gives_a_stale_proxy_the_address_only_as_a_last_resort(tmp_path):
+    if reason := why_not():
+        pytest.skip(reason)
+    first, second = "192.168.200.11", "192.168.200.12"
+    files = {}
+    for address, priority in ((first, 150), (second, 100)):
+        # Each host has a network namespace of its own, so a file stands for the proxy's state.
+        check = tmp_path / f"{address}.sh"
+        check.write_text(f'#!/bin/sh\n[ "$1" = --allow-stale ] || [ ! -e {check}.stale ]\n')
+        check.chmod(0o755)
+        text = re.sub(r"script_user .*", "script_user root", text_of("keepalived.conf"))
+        text = text.replace("/usr/local/bin/check-proxy.sh", str(check))
+        files[address] = text.replace("priority 150", f"priority {priority}")
+    (tmp_path / f"{first}.sh.stale").touch()
+    with Segment(tmp_path, files) as segment:
+        segment.wait_for(second, 100)
+        assert 150 not in [message.priority for _, _, message, _ in segment.advertisements()]
+        (tmp_path / f"{second}.sh.stale").touch()
+        segment.wait_for(first, 90, since=time.monotonic())
+        (tmp_path / f"{first}.sh.stale").unlink()
+        segment.wait_for(first, 150)
 
 
 def test_the_drop_in_lets_sentinel_execute_all_that_its_script_needs(tmp_path):
