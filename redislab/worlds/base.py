@@ -397,7 +397,10 @@ def both_or_none(a: object, b: object) -> bool:
 
 def _real(told: object) -> float:
     """A number, also one of numpy's; no number, as floats have it, for what is none."""
-    return float(told) if isinstance(told, Real) else float("nan")
+    try:
+        return float(told) if isinstance(told, Real) else float("nan")
+    except OverflowError:  # an int beyond all floats
+        return float("nan")
 
 
 def check_span(seconds: float, name: str = "seconds") -> float:

@@ -162,6 +162,23 @@ def test_the_delay_of_a_transaction_is_virtual(make):
 
 
 @pytest.mark.parametrize("make", [SingleLab, ClusterLab])
+def test_the_delay_of_an_asyncio_transaction_is_virtual(make):
+    with make() as lab:
+        client, other, tries = lab.async_client(), lab.async_client(), []
+
+        async def update(pipe):
+            tries.append(lab.now)
+            if len(tries) == 1:
+                await other.set("k", "changed")
+            pipe.multi()
+            pipe.set("k", "mine")
+
+        lab.run(client.ping())
+        lab.run(client.transaction(update, "k", watch_delay=3))
+        assert round(tries[1] - tries[0]) == 3
+
+
+@pytest.mark.parametrize("make", [SingleLab, ClusterLab])
 def test_get_message_without_a_subscription_waits_in_virtual_time(make):
     with make() as lab, lab.client().pubsub() as pubsub:
         began = lab.now

@@ -41,6 +41,7 @@ def install() -> None:
     _wrap(redis.lock.Lock, "acquire", _acquire)
     _wrap(redis.asyncio.lock.Lock, "acquire", _acquire_async)
     _wrap(redis.Redis, "transaction", _on_virtual_time)
+    _wrap(redis.asyncio.RedisCluster, "transaction", _transaction_async)
     _wrap(redis.client.PubSub, "get_message", _get_message)
     _wrap(redis.client.PubSub, "run_in_thread", _refuse_thread)
     _wrap(redis.BlockingConnectionPool, "get_connection", _get_connection)
@@ -100,6 +101,22 @@ def _stored(thing: Any, name: str) -> Any:
 
 def _on_virtual_time(driver: Driver, original: Any, /, *args: Any, **kwargs: Any) -> Any:
     return with_globals(original, time=time_module(driver))(*args, **kwargs)
+
+
+class _WatchDelayError(Exception):
+    """Leaves redis-py's retry loop where it would call `time.sleep` in a coroutine."""
+
+
+async def _transaction_async(driver: Driver, original: Any, /, *args: Any, **kwargs: Any) -> Any:
+    def leave(seconds: float) -> None:
+        raise _WatchDelayError(seconds)
+
+    attempt = with_globals(original, time=SimpleNamespace(**vars(time) | {"sleep": leave}))
+    while True:
+        try:
+            return await attempt(*args, **kwargs)
+        except _WatchDelayError as delay:
+            await asyncio.sleep(delay.args[0])
 
 
 def _refuse_thread(driver: Driver, original: Any, /, *args: Any, **kwargs: Any) -> None:
