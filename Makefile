@@ -83,7 +83,7 @@ test-website: venv-test ## visit the website in Chromium: every lesson, behind n
 		--again $(if $(TIMES),--times _build/times-website.tsv) tests/website
 
 # This takes hours, so a stage that fails doesn't stop the later ones. The summary comes last.
-STAGES := notebooks "test TURN=" test-website servers "chaos LAB=sentinel" "chaos LAB=cluster" "chaos LAB=stack"
+STAGES := notebooks servers "test TURN=" test-website "chaos LAB=sentinel" "chaos LAB=cluster" "chaos LAB=stack"
 test-all: ## all that takes turns, the website, notebooks in full in every world, every server, long chaos
 	@summary=""; status=0; \
 	for stage in $(STAGES); do \

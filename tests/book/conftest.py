@@ -92,7 +92,7 @@ def start_chromium():
         options.add_argument(flag)
     options.set_capability("goog:loggingPrefs", {"browser": "ALL", "performance": "ALL"})
     browser = webdriver.Chrome(options=options, service=Service(driver, port=free_port()))
-    browser.set_page_load_timeout(30 * PATIENCE)
+    browser.set_page_load_timeout(90 * PATIENCE)
     return browser
 
 

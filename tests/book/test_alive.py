@@ -157,6 +157,7 @@ def master_in(boxes):
 
 
 @pytest.mark.slow
+@pytest.mark.xdist_group("browser")  # several Pyodides at once starve each other
 @pytest.mark.timeout(600)
 @pytest.mark.turns(20)
 @pytest.mark.parametrize("page", [f"{lesson.name}.html" for lesson in lessons(ROOT)])

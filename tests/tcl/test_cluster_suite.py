@@ -45,6 +45,8 @@ UNITS = {
 TIMEOUT_S = 1800.0
 
 
+# Two such clusters at once starve each other into failovers that the suite doesn't expect.
+@pytest.mark.xdist_group("twenty-nodes")
 @pytest.mark.turns(20)
 @pytest.mark.parametrize("units", GROUPS, ids=" ".join)
 def test_twenty_nodes_of_ours_are_a_cluster(units: tuple[str, ...], source: Path) -> None:

@@ -54,6 +54,7 @@ def check(source: Path, form: str, unit: str) -> None:
     assert len(outcome.passed) == (UNITS | MORE_UNITS)[unit], outcome.passed
 
 
+@pytest.mark.xdist_group("sentinel-suite")
 @pytest.mark.turns(18)
 @pytest.mark.parametrize("unit", UNITS)
 @pytest.mark.parametrize("form", FORMS)
@@ -61,6 +62,7 @@ def test_every_form_passes(form: str, unit: str, source: Path) -> None:
     check(source, form, unit)
 
 
+@pytest.mark.xdist_group("sentinel-suite")
 @pytest.mark.turns(20)
 @pytest.mark.parametrize("unit", MORE_UNITS)
 def test_our_sentinels_pass_every_other_unit(unit: str, source: Path) -> None:
