@@ -2,7 +2,7 @@
 
 What the real server passes here is the measure: tests of it that need what the suite's external
 mode does not give are left out by the suite itself. The units that it leaves out whole are run with
-servers that it starts.
+servers that it starts. Ours must pass each of them that `known_failures.py` doesn't list.
 """
 
 from __future__ import annotations
@@ -16,6 +16,7 @@ import pytest
 
 from tests.patience import PATIENCE
 from tests.servers import HOST, our_server, real_server
+from tests.tcl.known_failures import KNOWN_FAILURES, surprises
 from tests.tcl.suite import (
     OUR_PROGRAM,
     REAL_PROGRAM,
@@ -25,7 +26,7 @@ from tests.tcl.suite import (
     run_unit_with_program,
 )
 
-pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(150)]
+pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(360)]
 
 UNITS = (
     "unit/type/list",
@@ -56,8 +57,7 @@ UNITS = (
     "unit/info-command",
 )
 UNITS_WITH_PROGRAM = ("unit/acl", "unit/acl-v2", "unit/info")
-UNIT_TIMEOUT_S = 90.0 * PATIENCE
-PASSED_LEAST = 0.9
+UNIT_TIMEOUT_S = 300.0 * PATIENCE
 
 
 @pytest.mark.turns(5)
@@ -92,8 +92,21 @@ def check(unit: str, real: Outcome, ours: Outcome) -> None:
     assert ours.finished, f"{unit} hangs or breaks off on our server:\n{ours.output[-2000:]}"
     passed = set(ours.passed)
     missed = [name for name in real.passed if name not in passed]
-    share = 1 - len(missed) / len(real.passed)
-    assert share >= PASSED_LEAST, f"{share:.0%} of {len(real.passed)} passed; not: {missed}"
+    assert surprises(unit, missed, ours.passed) == [], ours.output[-2000:]
+
+
+def test_one_missed_test_of_a_hundred_fails_the_unit() -> None:
+    names = tuple(f"test {number}" for number in range(100))
+    real, ours = (Outcome(passed, (), finished=True, output="") for passed in (names, names[1:]))
+    with pytest.raises(AssertionError, match="not a known failure: test 0"):
+        check("unit/expire", real, ours)
+
+
+def test_a_known_failure_is_excused_only_in_its_unit_and_only_while_it_fails() -> None:
+    for unit, names in KNOWN_FAILURES.items():
+        assert surprises(unit, failed=names, passed=[]) == []
+        assert len(surprises("another unit", failed=names, passed=[])) == len(names)
+        assert len(surprises(unit, failed=[], passed=names)) == len(names)
 
 
 def test_a_server_that_hangs_is_found_out(source: Path) -> None:

@@ -1,8 +1,7 @@
 """Redis's own tests of replication, with servers of ours that the suite starts, stops and kills.
 
-All of their tests pass, but for `integration/replication`, where some look after the child
-processes that Redis forks and we have none of. The long ones take a minute or more, and have their
-turn more rarely.
+All of their tests pass, except those in `known_failures.py`. The long units take a minute or more,
+and have their turn more rarely.
 """
 
 from __future__ import annotations
@@ -11,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from tests.tcl.known_failures import surprises
 from tests.tcl.suite import OUR_PROGRAM, run_unit_with_program
 
 pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(1000)]
@@ -31,8 +31,8 @@ LONG_UNITS = {
     "psync2-reg": 4,
     "psync2-pingoff": 6,
     "shutdown": 5,
+    "replication": 53,
 }
-PARTLY = {"replication": 52}
 UNIT_TIMEOUT_S = 900.0
 
 
@@ -40,14 +40,13 @@ UNIT_TIMEOUT_S = 900.0
     "unit",
     [
         *(pytest.param(unit, marks=pytest.mark.turns(6)) for unit in UNITS),
-        *(pytest.param(unit, marks=pytest.mark.turns(14)) for unit in (*LONG_UNITS, *PARTLY)),
+        *(pytest.param(unit, marks=pytest.mark.turns(14)) for unit in LONG_UNITS),
     ],
 )
 def test_our_servers_replicate_as_redis_wants(unit: str, source: Path) -> None:
-    floors = UNITS | LONG_UNITS | PARTLY
+    floors = UNITS | LONG_UNITS
     name = f"integration/{unit}"
     outcome = run_unit_with_program(source, name, OUR_PROGRAM, UNIT_TIMEOUT_S)
     assert outcome.finished, f"{unit} hangs or breaks off:\n{outcome.output[-2000:]}"
-    if unit not in PARTLY:
-        assert outcome.failed == (), outcome.output[-2000:]
+    assert surprises(name, outcome.failed, outcome.passed) == [], outcome.output[-2000:]
     assert len(outcome.passed) >= floors[unit], outcome.passed

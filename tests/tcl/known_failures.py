@@ -1,0 +1,49 @@
+"""The tests of Redis's own suite that our server fails, each with its reason.
+
+Any other failure is a regression. A listed test that passes must come off the list, so that it
+can't regress unnoticed later.
+"""
+
+from collections.abc import Iterable
+
+NO_CHILD = "It looks for the child process that Redis forks for a save. Ours saves in one process."
+BROKEN_UPSTREAM = "It sets `repl-diskless-load yes`, which Redis 7.0.15 rejects too."
+SCRIPT_TEST = "Fullsync should not free scripting engine on a replica while a {} is running"
+
+KNOWN_FAILURES = {
+    "integration/replication": {
+        "diskless replication child being killed is collected": NO_CHILD,
+        "replication child dies when parent is killed - diskless: yes": NO_CHILD,
+        "replication child dies when parent is killed - diskless: no": NO_CHILD,
+        # The suite reports the failed `ps` of those three under this cut-off name, too.
+        "ess exited abnormally": NO_CHILD,
+        "diskless loading short read": (
+            "It waits for the error that Redis's blocking RDB reader logs when a transfer is cut."
+            " Ours reads without blocking, and logs the lost connection instead."
+        ),
+        "replica can handle EINTR if use diskless load": (
+            "It waits for the watchdog's signal to interrupt a blocking read. Ours has none."
+        ),
+        SCRIPT_TEST.format("script"): BROKEN_UPSTREAM,
+        SCRIPT_TEST.format("function"): BROKEN_UPSTREAM,
+    },
+}
+MAY_FAIL = {
+    "integration/replication": {
+        "Diskless load swapdb (async_loading): new database is exposed after swapping": (
+            "It kills the replication link and assumes that the replica's next INFO shows that."
+            " Ours handles a closed connection one turn of the event loop later."
+        ),
+    },
+}
+"""Tests with a race, which fail only some of the time."""
+
+
+def surprises(unit: str, failed: Iterable[str], passed: Iterable[str]) -> list[str]:
+    """Return a line for each test of a unit whose outcome is not the one on record."""
+    known = KNOWN_FAILURES.get(unit, {})
+    excused = known | MAY_FAIL.get(unit, {})
+    return [
+        *(f"fails, and is not a known failure: {name}" for name in failed if name not in excused),
+        *(f"passes, so take it off the list: {name}" for name in passed if name in known),
+    ]
