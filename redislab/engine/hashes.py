@@ -38,7 +38,7 @@ def hset(c: Caller, args: list[bytes]) -> Reply:
     if len(args) == 4:  # by far the most frequent form
         _, key, field, value = args
         db = c.db
-        fields = db.hash_for_write(key)
+        fields = db.typed(key, HashValue) or db.hash_for_write(key)
         before = fields.get(field)
         fields[field] = value
         if fields.packed:  # `put` and `fit`, without the calls

@@ -265,6 +265,10 @@ class Keyspace:
         Raises:
             CommandError: WRONGTYPE, when the key holds another type.
         """
+        value = self.values.get(key)
+        if type(value) is kind and not (self.counting or self.snapshots or key in self.expires):
+            self.unsettled[key] = self.engine.lru_clock  # all that `lookup` would do
+            return value
         value = self.lookup(key)
         if value is None or type(value) is kind:
             return value
@@ -320,38 +324,30 @@ class Keyspace:
 
     def list_for_write(self, key: bytes) -> ListValue:
         """The list at a key, made if there is none: clients that wait for it will be served."""
-        value = self.lookup(key)
-        if type(value) is not ListValue:
-            if value is not None:
-                raise wrong_type()
+        value = self.typed(key, ListValue)
+        if value is None:
             value = self.values[key] = ListValue()
             self.signal_ready(key)
         return value
 
     def hash_for_write(self, key: bytes) -> HashValue:
         """The hash at a key, made if there is none."""
-        value = self.lookup(key)
-        if type(value) is not HashValue:
-            if value is not None:
-                raise wrong_type()
+        value = self.typed(key, HashValue)
+        if value is None:
             value = self.values[key] = HashValue()
         return value
 
     def set_for_write(self, key: bytes) -> SetValue:
         """The set at a key, made if there is none."""
-        value = self.lookup(key)
-        if type(value) is not SetValue:
-            if value is not None:
-                raise wrong_type()
+        value = self.typed(key, SetValue)
+        if value is None:
             value = self.values[key] = SetValue()
         return value
 
     def sorted_set_for_write(self, key: bytes) -> SortedSetValue:
         """The sorted set at a key, made if there is none: clients waiting for it will be served."""
-        value = self.lookup(key)
-        if type(value) is not SortedSetValue:
-            if value is not None:
-                raise wrong_type()
+        value = self.typed(key, SortedSetValue)
+        if value is None:
             value = self.values[key] = SortedSetValue()
             self.signal_ready(key)
         return value

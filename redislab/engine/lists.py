@@ -49,13 +49,13 @@ RANK_IS_ZERO = (
 @command("lpush")
 def lpush(c: Caller, args: list[bytes]) -> Reply:
     """LPUSH key element [element ...]."""
-    return _push_left(c, args, c.db.list_for_write(args[1]))
+    return _push_left(c, args, c.db.typed(args[1], ListValue) or c.db.list_for_write(args[1]))
 
 
 @command("rpush")
 def rpush(c: Caller, args: list[bytes]) -> Reply:
     """RPUSH key element [element ...]."""
-    return _push_right(c, args, c.db.list_for_write(args[1]))
+    return _push_right(c, args, c.db.typed(args[1], ListValue) or c.db.list_for_write(args[1]))
 
 
 @command("lpushx")
@@ -80,7 +80,7 @@ def _push_left(c: Caller, args: list[bytes], values: ListValue) -> bytes:
         values.extendleft(args[2:])
         values.weight += sum(map(element_bytes, args[2:]))
     c.db.changed(args[1], b"lpush", len(args) - 2)
-    return integer(len(values))
+    return b":%d\r\n" % len(values)
 
 
 def _push_right(c: Caller, args: list[bytes], values: ListValue) -> bytes:
@@ -91,7 +91,7 @@ def _push_right(c: Caller, args: list[bytes], values: ListValue) -> bytes:
         values.extend(args[2:])
         values.weight += sum(map(element_bytes, args[2:]))
     c.db.changed(args[1], b"rpush", len(args) - 2)
-    return integer(len(values))
+    return b":%d\r\n" % len(values)
 
 
 @command("linsert")
@@ -142,10 +142,12 @@ def lpop(c: Caller, args: list[bytes]) -> Reply:
         return NULL[c.resp]
     value = values.popleft()
     values.weight -= element_bytes(value)
-    db.changed(key, b"lpop")
+    c.engine.dirty += 1  # `changed`, without the call
+    if c.engine.observers:
+        db.tell(key, b"lpop")
     if not values:
         db.remove_if_empty(key)
-    return b"$%d\r\n%b\r\n" % (len(value), value)
+    return bulk(value)
 
 
 @command("rpop")
@@ -159,10 +161,12 @@ def rpop(c: Caller, args: list[bytes]) -> Reply:
         return NULL[c.resp]
     value = values.pop()
     values.weight -= element_bytes(value)
-    db.changed(key, b"rpop")
+    c.engine.dirty += 1  # `changed`, without the call
+    if c.engine.observers:
+        db.tell(key, b"rpop")
     if not values:
         db.remove_if_empty(key)
-    return b"$%d\r\n%b\r\n" % (len(value), value)
+    return bulk(value)
 
 
 def _pop_count(c: Caller, args: list[bytes], *, left: bool) -> bytes:

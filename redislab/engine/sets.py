@@ -36,10 +36,12 @@ def sadd(c: Caller, args: list[bytes]) -> Reply:
     """SADD key member [member ...]: how many are new."""
     db, key, limits = c.db, args[1], c.engine.limits
     members = db.set_for_write(key)
-    if len(args) == 3:
-        added = int(members.add(args[2], limits))
-    else:
-        added = sum([members.add(member, limits) for member in args[2:]])
+    if len(args) == 3:  # by far the most frequent form
+        if not members.add(args[2], limits):
+            return ZERO
+        db.changed(key, b"sadd")
+        return ONE
+    added = sum([members.add(member, limits) for member in args[2:]])
     if added:
         db.changed(key, b"sadd", added)
     return integer(added)

@@ -14,7 +14,7 @@ TABULATED = 1024  # lengths below this are in the tables
 
 _POINTER = 8
 _INTEGER_DIGITS = 20
-_DIGITS = frozenset(b"0123456789")
+_NINE = ord("9")
 _PACKED_INTEGERS = ((13, 3), (16, 4), (24, 5), (32, 6), (64, 10))  # bits at most, bytes
 # By the bits of a signed integer: its bytes in a listpack.
 _BY_BITS = [next(size for most, size in _PACKED_INTEGERS if bits <= most) for bits in range(65)]
@@ -55,7 +55,7 @@ def packed_bytes(text: bytes) -> int:
     length = len(text)
     if length > _INTEGER_DIGITS:
         return length + (2 if length < 64 else 4 if length < 4096 else 8)
-    if length and text[-1] in _DIGITS and text.removeprefix(b"-").isdigit():
+    if length and text[-1] <= _NINE and text.removeprefix(b"-").isdigit():
         number = int(text)
         if b"%d" % number == text:
             return _packed_integer(number) or length + 2
@@ -71,7 +71,10 @@ def score_bytes(score: float) -> int:
 
 def element_bytes(text: bytes) -> int:
     """An element of a list. A large one includes its share of the slack of its node."""
-    if len(text) < LARGE_ELEMENT:
+    length = len(text)
+    if 0 < length < 64 and text[-1] > _NINE:  # the most frequent case, without another call
+        return length + 2
+    if length < LARGE_ELEMENT:
         return packed_bytes(text)
     size = packed_bytes(text)
     per_node = max((LIST_NODE_BYTES - LISTPACK_HEADER) // size, 1)

@@ -32,6 +32,8 @@ _NOT_FINITE = "ERR increment would produce NaN or Infinity"
 _MILLISECONDS = {b"ex": 1000, b"exat": 1000, b"px": 1, b"pxat": 1}
 _SAFE_DIGITS = 19  # a positive number of fewer digits fits into 64 bits, and so does the next
 _ZERO_DIGIT = ord("0")
+_SHORT = 1024
+_HEADS = [b"$%d\r\n" % length for length in range(_SHORT)]
 _RELATIVE = frozenset({b"ex", b"px"})
 
 
@@ -53,8 +55,10 @@ def get(c: Caller, args: list[bytes]) -> Reply:
             engine = db.engine
             engine.hits += 1
             db.accessed[key] = engine.lru_clock
+    if type(value) is bytes and (length := len(value)) < _SHORT:
+        return _HEADS[length] + value + b"\r\n"  # `bulk`, without the call
     if type(value) is bytes or type(value) is bytearray:
-        return b"$%d\r\n%b\r\n" % (len(value), value)
+        return bulk(value)
     if value is None:
         return NULL[c.resp]
     raise wrong_type()
