@@ -5,11 +5,13 @@
     with attach("redis://:password@redis.example.com:6379") as lab:
         lab.view()
 
-`addresses.py` reads addresses and keeps passwords out of sight. `finding.py` asks a server who else
-is there, and tells what has changed since. `watcher.py` does that once a second. `world.py` is a
-world whose nodes are none of ours: it connects to them and does nothing to them. `labs.py` puts the
-labs of the book on top of it, so views, writers and measurements are the same ones. `views.py`
-takes the harmful buttons away, and looks less often where there are many servers.
+`base.py` and `labs.py` list everything that a lab offers, and `rules.py` what needs `drills=True`.
+`addresses.py` parses URLs without ever quoting them. `probing.py` asks an endpoint which server it
+is, `finding.py` discovers and verifies the others, and `directory.py` maps announced addresses to
+verified endpoints. `watcher.py` repeats that once a second, and `topology.py` turns the differences
+into events. `connections.py` has the one login and TLS setup. `world.py` and `backends.py` adapt
+the book's labs, in private, so that snapshots and writers are the same ones. `views.py` takes the
+harmful buttons away, and looks less often where there are many servers.
 """
 
 from redislab.attached.labs import attach

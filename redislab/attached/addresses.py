@@ -1,168 +1,239 @@
-"""Addresses as people write them, and what opens the doors behind them.
+"""Parse redis:// URLs, credentials and TLS options.
 
-Passwords are kept where no `repr`, no message and no picture shows them.
+Any part of a malformed address may be a password, so no error quotes the input, and a string that
+can be read in two ways is refused: the wrong reading would send a password to the name server.
+General URL parsers guess in such cases, which is why none is used here.
 """
 
 from __future__ import annotations
 
-import socket
+import ipaddress
+import re
+import ssl
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
-
-from redis.connection import parse_url
+from urllib.parse import unquote, unquote_plus
 
 from redislab.benchmark.settings import Tls
 from redislab.worlds.base import Address
 
 DEFAULT_PORT = 6379
-_SCHEMES = ("redis://", "rediss://")
-# redis-py's options of a secured connection, and what the load generator calls them.
-_TLS = {
+# redis-py's TLS options that take text, and the fields of `Tls` for them.
+_TLS_TEXTS = {
     "ssl_ca_certs": "cacert",
     "ssl_ca_path": "cacertdir",
     "ssl_certfile": "cert",
     "ssl_keyfile": "key",
     "ssl_ciphers": "ciphers",
 }
-_TLS_MORE = ("ssl_cert_reqs", "ssl_check_hostname", "ssl_password", "ssl_min_version")
+TLS_OPTIONS = (
+    *_TLS_TEXTS,
+    "ssl_cert_reqs",
+    "ssl_check_hostname",
+    "ssl_password",
+    "ssl_min_version",
+)
+# An application's URL may tune its redis-py client. The lab has its own settings for these.
+_IGNORED = (
+    *("client_name", "decode_responses", "encoding", "encoding_errors", "health_check_interval"),
+    *("legacy_responses", "max_connections", "protocol", "retry_on_error", "retry_on_timeout"),
+    *("socket_connect_timeout", "socket_keepalive", "socket_read_size", "socket_timeout"),
+    "timeout",
+)
+_OPTIONS = ("db", "username", "password", *TLS_OPTIONS, *_IGNORED)
+_OTHER_SCHEMES = ("http", "https", "tcp", "unix", "valkey", "valkeys", "redis+sentinel")
+_VERIFY = {"none": False, "optional": True, "required": True}
+_FALSE = ("0", "f", "false", "n", "no")
+
+_HOST = re.compile(r"(?:\[(?P<v6>[^\]]+)\]|(?P<name>[\w.-]*))(?::(?P<port>[0-9]{0,5}))?")
+_NUMBER = re.compile(r"[0-9]{1,9}")
+# Text before an "@" that looks like a host with something after it, and not like a login.
+_NOT_A_USER = re.compile(r"[/#,;=\s\[]")
+_NOT_A_PASSWORD = re.compile(r"://|@.*[,;&\s]\s*\w+\s*=", re.DOTALL)
+_AFTER_A_HOST = re.compile(r"[0-9]+[/#,;&:\s]|.*(?:password|pwd)\s*=", re.DOTALL | re.IGNORECASE)
+_ESCAPE = "Write special characters in a password as %-escapes, or pass it as password=..."
+
+
+class AddressError(ValueError):
+    """An address or an option cannot be used. The message never quotes it."""
 
 
 @dataclass(frozen=True, slots=True)
 class Access:
-    """What a server wants to know before it talks.
+    """The login, the TLS settings and the database for a connection.
 
     Attributes:
-        username: for AUTH; None is the default user.
-        password: for AUTH; None where there is none.
-        tls: redis-py's options of a secured connection; None for a plain one.
-        db: the database.
+        username: None is the default user. Not shown, because redis-cli reads the lone word in
+            "redis://word@host" as a password.
+        password: None where there is none.
+        tls: None for plain TCP.
+        db: The database.
     """
 
-    username: str | None = None
+    username: str | None = field(default=None, repr=False)
     password: str | None = field(default=None, repr=False)
-    tls: Mapping[str, Any] | None = field(default=None, repr=False)
+    tls: Tls | None = field(default=None, repr=False)
     db: int = 0
-
-    @property
-    def options(self) -> dict[str, Any]:
-        """For a client of redis-py."""
-        secured = {} if self.tls is None else {"ssl": True, **self.tls}
-        chosen = {"db": self.db} if self.db else {}  # a client of a cluster refuses even 0
-        return {"username": self.username, "password": self.password, **chosen, **secured}
-
-    @property
-    def open(self) -> Access:
-        """The same connection without a login."""
-        return Access(tls=self.tls)
 
     def with_login(self, username: str | None, password: str | None) -> Access:
         """The same connection with another login."""
-        return replace(self, username=username, password=password)
+        return replace(self, username=_text(username), password=_text(password))
 
-    @property
-    def settings(self) -> dict[str, Any]:
-        """For the load generator."""
-        tls = None
-        if self.tls is not None:
-            names = {_TLS[name]: value for name, value in self.tls.items() if name in _TLS}
-            tls = Tls(**names, insecure=self.tls.get("ssl_cert_reqs", "required") != "required")
-        return {"username": self.username, "password": self.password, "tls": tls, "db": self.db}
+
+def written(address: Address) -> str:
+    """Format an address as host:port."""
+    host, port = address
+    return f"[{host}]:{port}" if ":" in host else f"{host}:{port}"
 
 
 def read_addresses(
-    told: Iterable[str], tls: Mapping[str, Any], **credentials: str | None
+    texts: Iterable[str], tls: Mapping[str, Any], **credentials: str | None
 ) -> tuple[list[Address], Access]:
-    """The servers that addresses name, and how to get in.
+    """Parse the arguments of `attach`.
 
     Args:
-        told: each like "redis://user:password@host:port", also several hosts with commas between,
-            or without "redis://".
+        texts: Each like "redis://user:password@host:port/db?option=value". Commas separate several
+            hosts, and everything but the host is optional.
         tls: redis-py's `ssl_...` options.
-        credentials: `username` and `password`, instead of those in the addresses.
+        credentials: `username` and `password`, which replace those in the addresses.
 
     Raises:
-        ValueError: an address is none, or two of them ask for different things.
-        TypeError: there is no such option of TLS.
+        AddressError: An address is malformed, or two of them ask for different things.
+        TypeError: An address is not text, or there is no such TLS option.
     """
-    unknown = [name for name in tls if name not in {*_TLS, *_TLS_MORE}]
-    if unknown:
-        known = ", ".join([*_TLS, *_TLS_MORE])
-        raise TypeError(f"attach takes no argument {unknown[0]!r}; of TLS it takes {known}")
+    for name in tls:
+        if name not in TLS_OPTIONS:
+            known = ", ".join(TLS_OPTIONS)
+            raise TypeError(f"attach takes no argument {name!r}; of TLS it takes {known}")
     found: dict[Address, None] = {}
     accesses = []
-    for url in (each for text in told for each in _split(text)):
-        options = _parsed(url)
-        kind = str(options.pop("connection_class", ""))
-        found[options.pop("host", "127.0.0.1"), options.pop("port", DEFAULT_PORT)] = None
-        secured = {name: options.pop(name) for name in list(options) if name.startswith("ssl_")}
-        accesses.append(
-            Access(
-                credentials.get("username") or options.pop("username", None),
-                credentials.get("password") or options.pop("password", None),
-                {**secured, **tls} if "SSL" in kind else None,
-                options.pop("db", 0),
-            )
-        )
+    for text in texts:
+        is_secure, hosts, options = _parse(text)
+        found |= dict.fromkeys(hosts)
+        options |= {name: value for name, value in credentials.items() if value}
+        secured = {name: options[name] for name in TLS_OPTIONS if name in options} | dict(tls)
+        if secured and not is_secure:
+            raise AddressError("TLS needs an address that begins with rediss://")
+        if not _NUMBER.fullmatch(db := options.get("db", "0")):
+            raise _unreadable("the database is not a number")
+        access = Access(tls=_tls(secured) if is_secure else None, db=int(db))
+        accesses.append(access.with_login(options.get("username"), options.get("password")))
     if not found:
-        raise ValueError("attach to what? Give an address, such as redis://127.0.0.1:6379")
+        raise AddressError("attach to what? Give an address, such as redis://127.0.0.1:6379")
     if any(each != accesses[0] for each in accesses):
-        raise ValueError(
+        raise AddressError(
             "all addresses must have the same user, password, database and scheme: they are"
             " servers of one installation"
         )
-    if tls and accesses[0].tls is None:
-        raise ValueError("TLS needs an address that begins with rediss://")
     return list(found), accesses[0]
 
 
-def resolved(addresses: Iterable[Address], access: Access) -> list[Address]:
-    """The same servers by numbers, as they call each other; a name may stand for several.
-
-    With TLS names stay, for they are in the certificates.
-
-    Raises:
-        ConnectionError: nobody knows a name.
-    """
-    if access.tls is not None:
-        return list(addresses)
-    found: dict[Address, None] = {}
-    for host, port in addresses:
-        try:
-            rows = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
-        except (OSError, UnicodeError) as failure:
-            raise ConnectionError(f"no host is called {host!r}: {failure}") from None
-        found |= {(str(row[4][0]), port): None for row in rows}
-    return list(found)
-
-
-def _split(text: str) -> list[str]:
-    """The addresses in a text: "redis://user:password@a:1,b:2" has two."""
-    told: Any = text
-    if not isinstance(told, str):
+def _parse(text: object) -> tuple[bool, list[Address], dict[str, str]]:
+    """Split one URL into: whether it asks for TLS, its hosts, and its options."""
+    if not isinstance(text, str):
         raise TypeError("an address is text, such as 'redis://127.0.0.1:6379'")
-    text = text.strip()
-    scheme, found, rest = text.partition("://")
-    if not found:
-        scheme, rest = "redis", text
-    start = f"{scheme.lower()}://"
-    if start not in _SCHEMES:
-        raise ValueError(f"an address begins with redis:// or rediss://, not with {start}")
-    place, slash, path = rest.partition("/")
-    user, at, hosts = place.rpartition("@")
-    return [
-        f"{start}{user}{at}{host.strip()}{slash}{path}" for host in hosts.split(",") if host.strip()
-    ]
+    scheme, has_scheme, rest = text.strip().partition("://")
+    scheme, rest = (scheme.lower(), rest) if has_scheme else ("redis", scheme)
+    if scheme not in {"redis", "rediss"}:
+        instead = f", not with {scheme}://" if scheme in _OTHER_SCHEMES else ""
+        raise AddressError(f"an address begins with redis:// or rediss://{instead}")
+    rest, _, query = rest.partition("?")
+    options = _query(query)
+    login, has_login, place = rest.rpartition("@")
+    if has_login:
+        options |= _login(login)
+    hosts, _, path = place.partition("/")
+    if path.strip("/"):
+        options.setdefault("db", path.strip("/"))
+    if "=" in hosts:
+        raise _unreadable("options such as password= or ssl= cannot follow the host after a comma")
+    found = [_host(each.strip()) for each in hosts.split(",") if each.strip()]
+    if not found and rest:
+        raise _unreadable("it has no host")
+    return scheme == "rediss", found, options
 
 
-def _parsed(url: str) -> dict[str, Any]:
-    """What redis-py reads in an address; its own messages would show all of it."""
-    try:
-        options: dict[str, Any] = parse_url(url)  # type: ignore[no-untyped-call]
-    except ValueError:
-        host = url.rpartition("@")[2]
-        raise ValueError(
-            f"cannot read the address of {host}: it looks like redis://user:password@host:6379,"
-            " with %-escapes for special characters in a password"
-        ) from None
+def _login(text: str) -> dict[str, str]:
+    user, _, password = text.partition(":")
+    if (
+        _NOT_A_USER.search(user)
+        or _NOT_A_PASSWORD.search(text)
+        or (user and _AFTER_A_HOST.match(password))
+    ):
+        raise _unreadable("it is unclear where the password ends and the host begins")
+    found = {"username": unquote(user), "password": unquote(password)}
+    return {name: value for name, value in found.items() if value}
+
+
+def _query(text: str) -> dict[str, str]:
+    options: dict[str, str] = {}
+    for pair in filter(None, text.split("&")):
+        name, has_value, value = pair.partition("=")
+        if not has_value or name not in _OPTIONS:
+            raise _unreadable("what follows the ? is not a known option")
+        if value:
+            options.setdefault(name, unquote_plus(value))
     return options
+
+
+def _host(text: str) -> Address:
+    found = _HOST.fullmatch(text)
+    if found is None or (found["v6"] and not _is_ipv6(found["v6"])):
+        raise _unreadable("a host or its port is malformed")
+    port = int(found["port"] or DEFAULT_PORT)
+    if not 0 < port < 2**16:
+        raise _unreadable("a port is out of range")
+    return found["v6"] or found["name"].lower() or "127.0.0.1", port
+
+
+def _is_ipv6(text: str) -> bool:
+    try:
+        ipaddress.IPv6Address(text)
+    except ValueError:
+        return False
+    return True
+
+
+def _unreadable(why: str) -> AddressError:
+    return AddressError(
+        f"cannot read the address: {why}. The form is redis://user:password@host:6379/0, or"
+        f" rediss://... for TLS. {_ESCAPE}"
+    )
+
+
+def _text(value: object) -> str | None:
+    """Validate a user name or password: an encoding error further on would quote it."""
+    if isinstance(value, bytes):
+        value = value.decode(errors="surrogateescape")
+    if not isinstance(value, str | None):
+        raise TypeError("a user name or password is text")
+    if value and re.search("[\ud800-\udfff]", value):
+        raise AddressError("a user name or password is not valid UTF-8")
+    return value or None
+
+
+def _tls(options: Mapping[str, Any]) -> Tls:
+    """Translate redis-py's options, given as values or as text from a URL."""
+    wanted = options.get("ssl_cert_reqs", "required")
+    if isinstance(wanted, int) and wanted in list(ssl.VerifyMode):
+        wanted = ssl.VerifyMode(wanted).name
+    verifies = _VERIFY.get(str(wanted).lower().removeprefix("cert_"))
+    if verifies is None:
+        raise AddressError("ssl_cert_reqs is 'required', 'optional' or 'none'")
+    versions = {key: int(each) for each in ssl.TLSVersion for key in (each.name, str(int(each)))}
+    version = options.get("ssl_min_version")
+    if version is not None and str(version) not in versions:
+        raise AddressError("ssl_min_version is an ssl.TLSVersion, such as TLSv1_3")
+    password = options.get("ssl_password")
+    texts: dict[str, Any] = {
+        ours: str(options[name]) for name, ours in _TLS_TEXTS.items() if options.get(name)
+    }
+    return Tls(
+        **texts,
+        insecure=not verifies,
+        check_hostname=str(options.get("ssl_check_hostname")).lower() not in _FALSE,
+        # Without one, OpenSSL would ask on the terminal.
+        key_password=_text(password() if callable(password) else password) or "",
+        min_version=versions.get(str(version)),
+    )

@@ -33,7 +33,7 @@ def needs_of(
         told = _calls(now)
         counts = {word: count - _calls(then).get(word, 0) for word, count in told.items()}
         reads += _of_flag("readonly", counts)
-        if now.get("role") == "master":
+        if now.get("role", "master") == "master":
             writes += _of_flag("write", counts)
             keys += sum(
                 int(each["keys"])

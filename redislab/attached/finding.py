@@ -1,203 +1,459 @@
-"""Who is there: one server tells of all others, and two such looks tell what has happened.
+"""Discover the nodes of a deployment, and verify each one before the lab uses it.
 
-`look` asks as few servers as it takes. In a cluster that is one, for each node knows all; behind
-Sentinels it is one of these; of a master and its replicas it is all. What has changed from one look
-to the next are plain functions over plain data.
+There is a finder for each kind of deployment. All follow the same rules: an address that the user
+gave wins over an announced one; a server at an announced address joins only if it has the expected
+ID; and a server that answers at several addresses is one node.
 """
 
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Awaitable, Callable, Iterable, Mapping, Sequence
-from dataclasses import dataclass, replace
-from typing import Any, Literal
+from abc import ABC, abstractmethod
+from collections.abc import Mapping, Sequence
+from typing import Any
 
 import redis
 
-from redislab.labs.clusterstate import read_sights
+from redislab.attached.addresses import written
+from redislab.attached.directory import Endpoint, Node
+from redislab.attached.probing import Failure, Identity, Kind, Prober, mode_of
+from redislab.attached.topology import Member, Topology, with_memory
+from redislab.attached.world import OutsideWorld
+from redislab.labs.clusterstate import Sight, read_sights
 from redislab.worlds.base import Address
 
-Kind = Literal["servers", "sentinel", "cluster"]
-Ask = Callable[..., Awaitable[Any]]
-"""Sends words to an address, and returns the answer as redis-py reads it."""
+RETRY_SECONDS = 2.0
+"""Between two attempts at an address where nothing answers."""
+RETRY_DENIED_SECONDS = 30.0
+"""The same where another server answers, or the login is refused."""
 
-
-@dataclass(frozen=True, slots=True)
-class Member:
-    """A server as the others, or it itself, tell of it.
-
-    Attributes:
-        role: "master", "replica" or "sentinel"; empty if it has never answered.
-        follows: the address of a replica's master.
-        trouble: "", "silent", or what the others say: "fail?", "fail", "s_down", "o_down".
-        slots: how many slots of a cluster it serves.
-    """
-
-    role: str = ""
-    follows: Address | None = None
-    trouble: str = ""
-    slots: int = 0
-
-
-@dataclass(frozen=True, slots=True)
-class Found:
-    """All servers that belong together.
-
-    Attributes:
-        kind: "servers" (one, or a master with replicas), "sentinel" or "cluster".
-        members: by their addresses, masters first.
-        service: the name that the Sentinels give the master; empty where there are none.
-        quorum: how many Sentinels have to agree that it is down.
-    """
-
-    kind: Kind
-    members: Mapping[Address, Member]
-    service: str = ""
-    quorum: int = 0
-
-    @property
-    def master(self) -> Address | None:
-        """The first master; None if there is none."""
-        return next((at for at, each in self.members.items() if each.role == "master"), None)
+Probed = Identity | Failure
 
 
 class NoAnswerError(ConnectionError):
     """None of the servers answers."""
 
 
-def kind_of(info: Mapping[str, Any]) -> Kind:
-    """What a server is part of, from its INFO."""
-    mode = str(info.get("redis_mode", "") or info.get("server_mode", ""))
-    return "cluster" if mode == "cluster" else "sentinel" if mode == "sentinel" else "servers"
-
-
-async def look(ask: Ask, kind: Kind, known: Iterable[Address], service: str = "") -> Found:
-    """Ask who is there now.
+class Finder(ABC):
+    """Finds the nodes of one kind of deployment, again and again.
 
     Args:
-        ask: sends words to an address.
-        kind: what they are part of.
-        known: servers to ask; of Sentinels only these.
-        service: the name of the master; empty for the only one that the Sentinels watch.
-
-    Raises:
-        NoAnswerError: none of them answers.
-        LookupError: the Sentinels watch no master of that name, or several.
+        world: Whose directory it fills.
+        prober: Sends the questions.
+        given: What answered at each endpoint that the user gave.
+        follow: Whether it may connect to announced addresses.
     """
-    known = list(known)
-    if kind == "servers":
-        return await _servers(ask, known)
-    for address in known:
-        try:
-            if kind == "cluster":
-                return _cluster(str(await ask(address, "CLUSTER", "NODES")), address)
-            return await _sentinels(ask, address, service)
-        except (redis.ConnectionError, redis.TimeoutError, OSError):
-            continue
-    raise NoAnswerError(f"none of {len(known)} servers answers")
+
+    kind: Kind
+
+    def __init__(
+        self, world: OutsideWorld, prober: Prober, given: Mapping[Endpoint, Probed], *, follow: bool
+    ) -> None:
+        self._world, self._prober, self._follow = world, prober, follow
+        self._members = world.members
+        self._given = dict(given)
+        self._failures: dict[tuple[Endpoint, str], tuple[float, Failure]] = {}
+        self._outside: dict[str, str] = {}
+        self._last: Topology = {}
+
+    @property
+    def unreachable(self) -> dict[str, str]:
+        """The addresses that the lab cannot use, each with the reason."""
+        given = {str(at): it.reason for at, it in self._given.items() if isinstance(it, Failure)}
+        nodes = {str(node.endpoint): node.problem for node in self._last if node.problem}
+        return given | self._outside | nodes
+
+    async def look(self) -> Topology:
+        """Ask who is there now.
+
+        Raises:
+            NoAnswerError: None of the nodes answers.
+            LookupError: The Sentinels watch no such master, or several; or, at the first look, the
+                given servers are unrelated.
+            redis.ResponseError: A command is forbidden.
+        """
+        if self._last:
+            await asyncio.gather(*(self._retry_given(each) for each in self._given))
+        self._last = await self._look()
+        return self._last
+
+    @abstractmethod
+    async def _look(self) -> Topology:
+        """Return the topology as the nodes report it."""
+
+    @property
+    def _answering(self) -> list[Identity]:
+        return [each for each in self._given.values() if isinstance(each, Identity)]
+
+    async def _retry_given(self, endpoint: Endpoint) -> None:
+        if isinstance(self._given[endpoint], Failure) and not self._recent_failure(endpoint, ""):
+            found = self._given[endpoint] = await self._prober.introduce(endpoint)
+            if isinstance(found, Failure):
+                self._remember(endpoint, "", found)
+
+    def _recent_failure(self, endpoint: Endpoint, expected: str) -> Failure | None:
+        due, failure = self._failures.get((endpoint, expected), (0.0, None))
+        return failure if self._world.now < due else None
+
+    def _remember(self, endpoint: Endpoint, expected: str, failure: Failure) -> None:
+        pause = RETRY_DENIED_SECONDS if failure.is_denied else RETRY_SECONDS
+        self._failures[endpoint, expected] = self._world.now + pause, failure
+
+    async def _verify(
+        self, endpoint: Endpoint, expected: str, *, is_sentinel: bool = False
+    ) -> Probed:
+        """Identify the server at an endpoint if `expected` is its ID or its replication ID."""
+        if not self._follow and endpoint not in self._given:
+            return Failure(f"{endpoint} was announced, and the lab was attached with follow=False")
+        if not expected:
+            return Failure(f"{endpoint} was announced without an ID to recognize the server by")
+        if failure := self._recent_failure(endpoint, expected):
+            return failure
+        world = self._world
+        found = await self._prober.identify(
+            endpoint, world.sentinel_access if is_sentinel else world.access
+        )
+        if isinstance(found, Identity):
+            is_nameless_sentinel = is_sentinel and found.kind == "sentinel" and not found.id
+            if expected in {found.id, found.replication_id} or is_nameless_sentinel:
+                return found
+            await self._prober.hang_up(endpoint)
+            self._remember(endpoint, expected, Failure(_unrelated(endpoint), is_denied=True))
+            return Failure(_unrelated(endpoint))
+        self._remember(endpoint, expected, found)
+        return found
+
+    def _admit(self, found: Identity, node: Node | None = None) -> Node:
+        """Record that a server has proved its identity, and return its node."""
+        node = self._members.with_id(found.run_id) or self._members.with_id(found.id) or node
+        is_given = found.endpoint in self._given
+        if node is None:
+            node = self._members.add(Node(found.endpoint, found.kind == "sentinel"))
+        if node.problem or not node.run_id or (is_given and not node.is_given):
+            node.endpoint, node.is_given = found.endpoint, is_given
+        node.id, node.run_id = found.id or node.id, found.run_id
+        node.server, node.problem = found.server, ""
+        return node
+
+    async def _locate(
+        self,
+        node_id: str,
+        announced: Sequence[Address],
+        *,
+        is_sentinel: bool = False,
+        replication_id: str = "",
+    ) -> Node:
+        """Return the node that peers announce. If it cannot be verified, it has a `problem`."""
+        members = self._members
+        node = members.with_id(node_id)
+        if node is None and not members.is_cluster:  # a restart changes the run ID
+            node = members.aliases.get(announced[0])
+        given = next((each for each in self._answering if node_id and each.id == node_id), None)
+        if given is not None and (node is None or node.problem or not node.is_given):
+            node = self._admit(given, node)
+        elif node is None or node.problem or node_id not in {"", node.id}:
+            candidates = [node.endpoint] if node is not None and node.is_given else []
+            candidates += [Endpoint.at(each) for each in announced if each[0]]
+            reasons = []
+            for endpoint in dict.fromkeys(candidates):
+                expected = node_id or replication_id
+                found = await self._verify(endpoint, expected, is_sentinel=is_sentinel)
+                if isinstance(found, Identity):
+                    if node is not None and members.with_id(found.run_id) is None:
+                        node.run_id = ""  # so that it moves to this endpoint
+                    node = self._admit(found, node)
+                    break
+                reasons.append(found.reason)
+            else:
+                node = node or members.with_id(node_id)
+                node = node or members.add(Node(Endpoint.at(announced[0]), is_sentinel))
+                node.problem = "; ".join(reasons) or "it has announced no address"
+            node.id = node_id or node.id
+        node.announced = announced[0]
+        members.aliases |= dict.fromkeys(announced, node)
+        return node
+
+    async def _ask_any(self, nodes: Sequence[Node], *words: str) -> tuple[Node, Any]:
+        """Return the first reply of any of the nodes; healthy ones are asked first."""
+        refusal = None
+        for node in sorted(nodes, key=lambda each: bool(self._last.get(each, Member()).trouble)):
+            try:
+                return node, await self._ask(node, *words)
+            except redis.ResponseError as failure:
+                refusal = failure
+            except (redis.RedisError, OSError):
+                continue
+        raise refusal or NoAnswerError(_silence(nodes))
+
+    async def _ask(self, node: Node, *words: str) -> Any:
+        return await self._prober.ask(node.route(), self._world.access_of(node), *words)
 
 
-def written(address: Address) -> str:
-    """An address as people write it."""
-    return f"{address[0]}:{address[1]}"
+class ReplicationFinder(Finder):
+    """One server, or a master and its replicas. They are recognized by their replication ID.
+
+    Attributes:
+        has_peers: Whether any of them has announced another server.
+        is_sharded: Whether they belong to a cluster that refuses CLUSTER NODES.
+    """
+
+    kind = "servers"
+    has_peers = False
+    is_sharded = False
+
+    async def _look(self) -> Topology:
+        answers = await self._ask_members() if self._last else self._admit_given()
+        if not answers:
+            raise NoAnswerError(_silence(self._members.nodes))
+        streams = {each.replication_id for each in answers.values()} - {""}
+        for late in self._answering:
+            node = self._members.with_id(late.run_id)
+            is_used = any(each.endpoint == late.endpoint for each in self._members.nodes)
+            if not is_used and late.replication_id in streams and not (node and node.is_given):
+                answers.setdefault(self._admit(late), late)
+        outside: dict[str, str] = {}
+        tried = {node.endpoint for node in self._members.nodes}
+        while wanted := {at: it for at, it in self._missing(answers).items() if at not in tried}:
+            tried |= wanted.keys()
+            found = await asyncio.gather(*(self._verify(*each) for each in wanted.items()))
+            for endpoint, each in zip(wanted, found, strict=True):
+                if isinstance(each, Identity):
+                    answers.setdefault(self._admit(each), each)
+                else:
+                    outside[str(endpoint)] = each.reason
+        self._outside = outside
+        members = {node: self._member(node, answers) for node in self._members.nodes}
+        masters_first = sorted(members, key=lambda node: members[node].role != "master")
+        return with_memory(self._last, {node: members[node] for node in masters_first})
+
+    def _admit_given(self) -> dict[Node, Identity]:
+        first, *others = self._answering
+        self.is_sharded = mode_of(first.info) == "cluster"
+        for each in others:
+            if not (_are_related(first, each) or self.is_sharded):
+                raise LookupError(
+                    f"{each.endpoint} follows none of the others: attach it by itself"
+                )
+        answers: dict[Node, Identity] = {}
+        for each in self._answering:
+            answers.setdefault(self._admit(each), each)
+        return answers
+
+    async def _ask_members(self) -> dict[Node, Identity]:
+        """Ask every node. After a restart, one at an announced address must prove itself again."""
+        nodes, access = list(self._members.nodes), self._world.access
+        found = await asyncio.gather(*(self._prober.identify(n.endpoint, access) for n in nodes))
+        answers = {n: it for n, it in zip(nodes, found, strict=True) if isinstance(it, Identity)}
+        trusted = [n for n, it in answers.items() if n.is_given or it.run_id == n.run_id]
+        streams = {answers[node].replication_id for node in trusted} - {""}
+        for node, each in list(answers.items()):
+            if node in trusted or each.replication_id in streams:
+                node.id, node.run_id, node.problem = each.id, each.run_id, ""
+            else:
+                node.problem = _unrelated(node.endpoint)
+                del answers[node]
+        return answers
+
+    def _missing(self, answers: Mapping[Node, Identity]) -> dict[Endpoint, str]:
+        """Announced endpoints that the known nodes do not account for, with the ID to expect."""
+        wanted = {}
+        masters = [_master_of(node, answers) for node in answers]
+        for node, each in answers.items():
+            upstream, replicas = _upstream(each), _replicas(each)
+            self.has_peers |= bool(upstream or replicas)
+            if upstream is not None and _master_of(node, answers) is None:
+                wanted[Endpoint.at(upstream)] = each.replication_id
+            if masters.count(node) < len(replicas):
+                # One that is still syncing has a replication ID of its own.
+                online = [at for at, state in replicas if state == "online"]
+                wanted |= {Endpoint.at(at): each.replication_id for at in online}
+        return wanted
+
+    def _member(self, node: Node, answers: Mapping[Node, Identity]) -> Member:
+        if node not in answers:
+            return Member(trouble="silent")
+        upstream = _upstream(answers[node])
+        if upstream is None:
+            return Member("master")
+        aliases = self._members.aliases
+        if (master := _master_of(node, answers)) is not None:
+            aliases[upstream] = master
+        return Member("replica", master or aliases.get(upstream) or written(upstream))
 
 
-def changes(before: Found, now: Found) -> list[tuple[Address, str, str]]:
-    """What has happened between two looks: where, what, and the rest in words."""
-    told = []
-    for address, each in now.members.items():
-        old = before.members.get(address)
-        if old is None:
-            told.append((address, "joined", each.role))
-            continue
-        if each.trouble != old.trouble:
-            told.append((address, each.trouble or "back", ""))
-        if each.role == "master" and old.follows is not None:
-            told.append((address, "promoted", f"in place of {written(old.follows)}"))
-        elif old.role == "master" and each.follows is not None:
-            told.append((address, "demoted", f"follows {written(each.follows)}"))
-        elif each.follows != old.follows and each.follows is not None:
-            told.append((address, "follows", written(each.follows)))
-        if each.slots != old.slots:
-            told.append((address, "slots", f"{old.slots:,} -> {each.slots:,}"))
-    told += [(address, "left", "") for address in before.members if address not in now.members]
-    return told
+class SentinelFinder(Finder):
+    """A master, its replicas and their Sentinels, as one Sentinel lists them with their run IDs.
+
+    Attributes:
+        service: The name of the master; empty until the first look if it is the only one.
+        watches_others: Whether the Sentinels watch other masters, too.
+    """
+
+    kind = "sentinel"
+    service = ""
+    watches_others = False
+
+    async def _look(self) -> Topology:
+        if not self._last:
+            self._admit(next(each for each in self._answering if each.kind == "sentinel"))
+        sentinels = [node for node in self._members.nodes if node.is_sentinel]
+        asked, rows = await self._ask_any(sentinels, "SENTINEL", "MASTERS")
+        row = self._choose([_pairs(each) for each in rows])
+        replicas, others = [
+            [_pairs(each) for each in await self._ask(asked, "SENTINEL", word, self.service)]
+            for word in ("SLAVES", "SENTINELS")
+        ]
+        master = await self._locate(row["runid"], [_where(row)])
+        stream = ""
+        if not self._last and not master.problem:  # for replicas that no Sentinel has asked yet
+            found = await self._prober.identify(master.endpoint, self._world.access)
+            stream = found.replication_id if isinstance(found, Identity) else ""
+        nodes = await asyncio.gather(
+            *(self._locate(it["runid"], [_where(it)], replication_id=stream) for it in replicas),
+            *(self._locate(it["runid"], [_where(it)], is_sentinel=True) for it in others),
+        )
+        listed = [
+            (master, Member("master", trouble=_trouble(row))),
+            *zip(nodes, (Member("replica", master, _trouble(it)) for it in replicas), strict=False),
+            (asked, Member("sentinel")),
+            *zip(
+                nodes[len(replicas) :],
+                (Member("sentinel", trouble=_trouble(it)) for it in others),
+                strict=True,
+            ),
+        ]
+        members: dict[Node, Member] = {}
+        for node, member in listed:  # a server may be listed under two addresses
+            if node not in members or (members[node].trouble and node is not master):
+                members[node] = member
+        return with_memory(self._last, members)
+
+    def _choose(self, watched: Sequence[dict[str, str]]) -> dict[str, str]:
+        names = [row["name"] for row in watched]
+        self.watches_others = len(names) > 1
+        if not self.service and len(names) == 1:
+            self.service = names[0]
+        if self.service not in names:
+            which = f"no master {self.service!r}" if self.service else "several masters"
+            if not names:
+                raise LookupError("the Sentinels watch no master")
+            raise LookupError(
+                f"the Sentinels watch {which}: say service=..., there are {', '.join(names)}"
+            )
+        return watched[names.index(self.service)]
 
 
-# -- a master and its replicas -------------------------------------------------------------------
+class ClusterFinder(Finder):
+    """The nodes of a cluster, as one of them lists them with their node IDs."""
+
+    kind = "cluster"
+
+    async def _look(self) -> Topology:
+        members = self._members
+        if not self._last:
+            members.is_cluster = True
+            self._admit(next(each for each in self._answering if each.kind == "cluster"))
+        _, text = await self._ask_any(list(self._last or members.nodes), "CLUSTER", "NODES")
+        announced = {words[0]: _announced(words[1]) for words in _rows(text)}
+        sights = [
+            sight
+            for sight in sights_by_id(text, {}).values()
+            if "handshake" not in sight.flags
+            and ("noaddr" not in sight.flags or members.with_id(sight.id))
+        ]
+        sights.sort(key=lambda each: ("master" not in each.flags, announced[each.id][-1]))
+        nodes = await asyncio.gather(*(self._locate(it.id, announced[it.id]) for it in sights))
+        found = {}
+        for node, sight in zip(nodes, sights, strict=True):
+            if "noaddr" in sight.flags:
+                node.problem = _unrelated(node.endpoint)
+            found[node] = Member(
+                "master" if "master" in sight.flags else "replica",
+                members.with_id(sight.master),
+                next((flag for flag in ("fail", "fail?") if flag in sight.flags), ""),
+                sight.count,
+            )
+        for node in self._last.keys() - found.keys():
+            node.problem = f"{node.endpoint} has left the cluster"
+        return found
 
 
-async def _servers(ask: Ask, known: Sequence[Address]) -> Found:
-    """Ask all that are known, and all whom these name."""
-    found: dict[Address, Member] = {}
-    wanted = list(dict.fromkeys(known))
-    while wanted:
-        told = await asyncio.gather(*(_info(ask, each) for each in wanted))
-        named: list[Address] = []
-        for address, info in zip(wanted, told, strict=True):
-            found[address] = _server(info)
-            named += _named(info)
-        wanted = [each for each in dict.fromkeys(named) if each not in found]
-    if all(each.trouble for each in found.values()):
-        raise NoAnswerError(f"none of {len(found)} servers answers")
-    order = sorted(found, key=lambda at: found[at].role != "master")
-    return Found("servers", {address: found[address] for address in order})
+def sights_by_id(text: str, names: Mapping[str, str]) -> dict[str, Sight]:
+    """Parse CLUSTER NODES, naming each node by `names[id]`, or else by its ID."""
+    lines = (" ".join([row[0], names.get(row[0], row[0]), *row[2:]]) for row in _rows(text))
+    return read_sights("\n".join(lines), {})
 
 
-async def _info(ask: Ask, address: Address) -> Mapping[str, Any]:
-    try:
-        info: Mapping[str, Any] = await ask(address, "INFO", "replication")
-    except (redis.ConnectionError, redis.TimeoutError, OSError):
-        return {}
-    return info
+def _rows(text: str) -> list[list[str]]:
+    return [words for words in map(str.split, str(text).splitlines()) if len(words) >= 8]
 
 
-def _server(info: Mapping[str, Any]) -> Member:
-    if not info:
-        return Member(trouble="silent")
+def _announced(field: str) -> list[Address]:
+    """Parse "ip:port@bus,hostname". A host name is meant for clients, so it comes first."""
+    numeric, hostname, *_ = (*field.split(","), "")
+    ip, _, port = numeric.partition("@")[0].rpartition(":")
+    return [(host, int(port)) for host in ([hostname, ip] if hostname else [ip])]
+
+
+def _unrelated(endpoint: Endpoint) -> str:
+    return f"{endpoint} leads to an unrelated server from here"
+
+
+def _silence(nodes: Sequence[Node]) -> str:
+    return f"no server answers at {', '.join(str(node.endpoint) for node in nodes)}"
+
+
+def _upstream(server: Identity) -> Address | None:
+    """The address that a replica announces for its master."""
+    info = server.info
     if info.get("role") != "slave":
-        return Member("master")
-    follows = (str(info["master_host"]), int(info["master_port"]))
-    return Member("replica", follows)
+        return None
+    return str(info.get("master_host", "")), int(info.get("master_port", 0))
 
 
-def _named(info: Mapping[str, Any]) -> list[Address]:
-    """The servers that a server tells of: its master, and its replicas."""
+def _replicas(server: Identity) -> list[tuple[Address, str]]:
+    """The addresses that a server announces for its replicas, each with its state."""
+    info = server.info
     rows = [info.get(f"slave{place}") for place in range(int(info.get("connected_slaves", 0)))]
-    named = [(str(row["ip"]), int(row["port"])) for row in rows if isinstance(row, dict)]
-    if info.get("role") == "slave":
-        named.append((str(info["master_host"]), int(info["master_port"])))
-    return named
+    return [
+        ((str(row["ip"]), int(row["port"])), str(row.get("state", "online")))
+        for row in rows
+        if isinstance(row, dict) and {"ip", "port"} <= row.keys()
+    ]
 
 
-# -- Sentinels -------------------------------------------------------------------------------------
+def _master_of(node: Node, answers: Mapping[Node, Identity]) -> Node | None:
+    """Find a replica's master by its replication ID. In a chain, the address breaks the tie."""
+    own = answers[node]
+    upstream = _upstream(own)
+    if upstream is None or not own.replication_id:
+        return None
+
+    def evidence(other: Node) -> tuple[bool, bool, bool]:
+        info = answers[other].info
+        return (
+            (other.endpoint.host, other.endpoint.port) == upstream and not other.is_given,
+            info.get("tcp_port") == upstream[1] and bool(info.get("connected_slaves")),
+            info.get("role") == "master",
+        )
+
+    same = [n for n, it in answers.items() if it.replication_id == own.replication_id]
+    return max((n for n in same if n is not node and any(evidence(n))), key=evidence, default=None)
 
 
-async def _sentinels(ask: Ask, address: Address, service: str) -> Found:
-    """What one Sentinel knows."""
-    watched = [_pairs(row) for row in await ask(address, "SENTINEL", "MASTERS")]
-    names = [row["name"] for row in watched]
-    if not service and len(names) == 1:
-        service = names[0]
-    if service not in names:
-        there = ", ".join(names) or "none"
-        which = f"no master {service!r}" if service else "several masters"
-        raise LookupError(f"the Sentinels watch {which}: say service=..., there are {there}")
-    master = watched[names.index(service)]
-    replicas = [_pairs(row) for row in await ask(address, "SENTINEL", "SLAVES", service)]
-    others = [_pairs(row) for row in await ask(address, "SENTINEL", "SENTINELS", service)]
-    top = _where(master)
-    members = {top: Member("master", trouble=_trouble(master))}
-    members |= {_where(row): Member("replica", top, _trouble(row)) for row in replicas}
-    members[address] = Member("sentinel")
-    members |= {_where(row): Member("sentinel", trouble=_trouble(row)) for row in others}
-    return Found("sentinel", members, service, int(master["quorum"]))
+def _are_related(one: Identity, other: Identity) -> bool:
+    """Whether two servers that the user gave belong together."""
+    if one.run_id == other.run_id or not (one.replication_id and other.replication_id):
+        return True
+    # Before its first sync a replica has a replication ID of its own.
+    return one.replication_id == other.replication_id or any(
+        replica.info.get("master_link_status") == "down"
+        and replica.info.get("master_port") == master.info.get("tcp_port")
+        for replica, master in ((one, other), (other, one))
+    )
 
 
-def _pairs(row: Any) -> dict[str, str]:
-    """A row of a Sentinel's answer: names and values in turn, or as redis-py puts them together."""
-    if isinstance(row, Mapping):
-        return {str(name): str(value) for name, value in row.items()}
+def _pairs(row: Sequence[str]) -> dict[str, str]:
     return dict(zip(row[::2], row[1::2], strict=True))
 
 
@@ -208,45 +464,3 @@ def _where(row: Mapping[str, str]) -> Address:
 def _trouble(row: Mapping[str, str]) -> str:
     flags = row["flags"].split(",")
     return next((flag for flag in ("o_down", "s_down") if flag in flags), "")
-
-
-# -- a cluster -------------------------------------------------------------------------------------
-
-
-def _cluster(text: str, asked: Address) -> Found:
-    """What CLUSTER NODES says; a node that nobody has told its own address leaves it out."""
-    sights = read_sights(text, {})
-    places = {name: _address(name, asked) for name in sights}
-    members = {}
-    for name, sight in sights.items():
-        if {"noaddr", "handshake"} & set(sight.flags):
-            continue
-        trouble = next((flag for flag in ("fail", "fail?") if flag in sight.flags), "")
-        members[places[name]] = Member(
-            "master" if "master" in sight.flags else "replica",
-            places.get(sight.master),
-            trouble,
-            sight.count,
-        )
-    order = sorted(members, key=lambda at: (members[at].role != "master", at))
-    return Found("cluster", {address: members[address] for address in order})
-
-
-def _address(name: str, asked: Address) -> Address:
-    host, _, port = name.partition(",")[0].rpartition(":")
-    return host or asked[0], int(port)
-
-
-def with_memory(before: Found, now: Found) -> Found:
-    """The same, where those that are silent or no longer named keep what they were.
-
-    A master does not list a replica that has lost its connection, and a dead server tells nothing.
-    """
-    members = dict(now.members)
-    for address, old in before.members.items():
-        each = members.get(address)
-        if each is None and now.kind != "cluster":
-            members[address] = replace(old, trouble=old.trouble or "silent")
-        elif each is not None and not each.role:
-            members[address] = replace(old, trouble=each.trouble)
-    return replace(now, members=members)

@@ -8,7 +8,7 @@ a processor.
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from contextlib import suppress
 from threading import Event as Flag
 from typing import TYPE_CHECKING, Any
@@ -139,9 +139,9 @@ class AttachedServerView(ServerView):
         keep_sampling(self.watch.lab, self.watch.sample, self._closed)
 
 
-def server_view(lab: AttachedServer, info: Callable[[], Mapping[str, Any] | None]) -> ServerView:
+def server_view(lab: AttachedServer) -> ServerView:
     """The view of one server."""
-    return AttachedServerView(_ServerWatch(lab, info=info), background=True)
+    return AttachedServerView(_ServerWatch(lab), background=True)
 
 
 def replicas_view(lab: AttachedReplicas, kind: str) -> LabView:

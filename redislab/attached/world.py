@@ -1,8 +1,6 @@
-"""A world of servers that run elsewhere: it connects to them, and does nothing to them.
+"""The world behind an attached lab: a loop, a journal, and clients of servers that run elsewhere.
 
-Only what a lab needs to talk and to look is here. Whatever would start, end, cut off or change a
-server says why it does not. What the Sentinels publish is heard, and stands where a lab's own
-Sentinels have their logs.
+It is private to the lab. Events that the Sentinels publish take the place of their logs.
 """
 
 from __future__ import annotations
@@ -15,23 +13,16 @@ import redis
 import redis.asyncio
 
 from redislab.attached.addresses import Access
+from redislab.attached.connections import Connector
+from redislab.attached.directory import UNKNOWN, Directory, Node
 from redislab.worlds.background import CLOSE_SECONDS_MAX
-from redislab.worlds.base import (
-    CLIENT,
-    Address,
-    LogLine,
-    NodeHandle,
-    NodeSpec,
-    WorldError,
-)
-from redislab.worlds.clients import RoutedAsyncConnection, RoutedConnection, routed
+from redislab.worlds.base import CLIENT, LogLine, NodeHandle, NodeSpec, WorldError
+from redislab.worlds.common import stock_async_client, stock_client
 from redislab.worlds.kept import connections_of
 from redislab.worlds.programs import Server
 from redislab.worlds.real import RealNode, RealWorld
-from redislab.worlds.routes import Dialing, Site
+from redislab.worlds.routes import Site
 from redislab.worlds.tasks import end_tasks
-
-UNKNOWN = Server("Redis", (0,), (0,))
 
 
 def refuse(*_: Any, **__: Any) -> NoReturn:
@@ -42,26 +33,11 @@ def refuse(*_: Any, **__: Any) -> NoReturn:
     )
 
 
-def _no_way(_host: str, _port: int) -> Dialing | None:
-    """Connections go straight: no fault can be put in their way."""
-    return None
-
-
-def _secured(way: Any, secured: Any) -> type[Any]:
-    """A class of secured connections, which a client may tell once more that they are secured."""
-
-    class Secured(way, secured):  # type: ignore[misc]
-        def __init__(self, *, ssl: bool = True, **options: Any) -> None:
-            super().__init__(**options)
-
-    return Secured
-
-
 class OutsideNode(RealNode):
     """A server that somebody else runs.
 
     Attributes:
-        heard: what it has published, as lines of a log.
+        heard: What it has published, as lines of a log.
     """
 
     def __init__(self, world: RealWorld, spec: NodeSpec, handle: NodeHandle, site: Site) -> None:
@@ -69,24 +45,13 @@ class OutsideNode(RealNode):
         self.state = "running"
         self.heard: list[LogLine] = []
 
-    def launch(self) -> None:
-        """It runs already."""
+    launch = pause = resume = reload = refuse
 
     def end(self) -> None:
-        """The lab is closed, and the server goes on."""
-
-    def pause(self) -> None:
-        """See `OutsideWorld`."""
-
-    def resume(self) -> None:
-        """See `OutsideWorld`."""
-
-    def reload(self) -> bool:
-        """See `OutsideWorld`."""
-        return False
+        """Leave the server running when the lab is closed."""
 
     def log(self) -> str:
-        """What was heard of it."""
+        """What it has published."""
         return "".join(f"{line.text}\n" for line in self.heard)
 
     def log_lines(self) -> list[LogLine]:
@@ -98,37 +63,44 @@ class OutsideWorld(RealWorld):
     """Servers that run elsewhere.
 
     Args:
-        access: to the servers.
-        sentinel_access: to the Sentinels.
+        access: For the servers.
+        sentinel_access: For the Sentinels.
     """
 
     name = "redis"
 
     def __init__(self, access: Access, sentinel_access: Access) -> None:
+        self.connector = Connector(access.tls)
         super().__init__()
         self.access = access
         self.sentinel_access = sentinel_access
+        self.members = Directory()
 
-    def add(self, name: str, address: Address, server: Server = UNKNOWN) -> None:
-        """A server is there; nothing is done to it."""
-        spec = NodeSpec(name, program="sentinel" if name.startswith("sentinel") else "redis")
-        node = OutsideNode(self, spec, NodeHandle(name, *address), Site(address, address))
-        node.server = server
-        self._nodes[name] = node
+    def show(self, node: Node) -> None:
+        """List a node, or update its address."""
+        address = node.endpoint.host, node.endpoint.port
+        handle, site = NodeHandle(node.name, *address), Site(address, address)
+        shown = self._nodes.get(node.name)
+        if shown is None:
+            spec = NodeSpec(node.name, program="sentinel" if node.is_sentinel else "redis")
+            shown = OutsideNode(self, spec, handle, site)
+            self._nodes = self._nodes | {node.name: shown}  # other threads may be iterating
+        shown.handle, shown.site, shown.server = handle, site, node.server
 
     def hear(self, name: str, text: str) -> None:
-        """A Sentinel has published something."""
+        """Record an event that a Sentinel has published."""
         node = self._nodes[name]
         assert isinstance(node, OutsideNode), "there are no others"
         node.heard.append(LogLine(self.now, f"0:X - # {text}"))
 
     @property
     def server(self) -> Server:
-        """What the first server is."""
-        return next((each.server for each in self._nodes.values() if each.server), UNKNOWN)
+        """What the first server that has answered is."""
+        known = (each.server for each in self._nodes.values())
+        return next((each for each in known if each and each != UNKNOWN), UNKNOWN)
 
     def close(self) -> None:
-        """Hang up; the servers go on."""
+        """Disconnect; the servers keep running."""
         if self._background is not None and self._closed_at is None:
             with suppress(RuntimeError, TimeoutError):  # it was closed at the same moment
                 self._background.call(self._hang_up(), timeout=CLOSE_SECONDS_MAX)
@@ -146,54 +118,53 @@ class OutsideWorld(RealWorld):
 
     # -- clients ---------------------------------------------------------------------------------
 
+    def access_of(self, node: Node) -> Access:
+        """Return the login for a node."""
+        return self.sentinel_access if node.is_sentinel else self.access
+
     def client(self, node: str, at: str = CLIENT, **options: Any) -> redis.Redis:
-        """A stock blocking client, which knows the node's password."""
-        return super().client(node, at, **self._opened(node, options))
+        """A blocking client that stays with one node."""
+        target = self.members.named(str(node))
+        access, where = self.access_of(target), target.endpoint
+        super().connections(at, options)
+        kind = self.connector.blocking(access, lambda _: target.route())
+        client = stock_client(kind, where.host, where.port, _complete(options, access))
+        self.keep(client)
+        return client
 
     def async_client(self, node: str, at: str = CLIENT, **options: Any) -> redis.asyncio.Redis:
-        """A stock asyncio client, the same."""
-        return super().async_client(node, at, **self._opened(node, options))
+        """An asyncio client that stays with one node."""
+        target = self.members.named(str(node))
+        access, where = self.access_of(target), target.endpoint
+        super().async_connections(at, options)
+        kind = self.connector.asynchronous(access, lambda _: target.route())
+        client = stock_async_client(kind, where.host, where.port, _complete(options, access))
+        self.keep(client)
+        return client
 
     def connections(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
-        """redis-py's own connections, secured where the address says so."""
+        """Connections for clients that get their addresses from Sentinels or from a cluster."""
         super().connections(at, options)
-        self._complete(options, self.access)
-        if self.access.tls is None:
-            return routed(RoutedConnection, _no_way)
-        return routed(_secured(RoutedConnection, redis.SSLConnection), _no_way)
+        _complete(options, self.access)
+        return self.connector.blocking(self.access, self.members.route)
 
     def async_connections(self, at: str, options: dict[str, Any]) -> type[redis.asyncio.Connection]:
         """The same for asyncio."""
         super().async_connections(at, options)
-        self._complete(options, self.access)
-        if self.access.tls is None:
-            return routed(RoutedAsyncConnection, _no_way)
-        return routed(_secured(RoutedAsyncConnection, redis.asyncio.SSLConnection), _no_way)
-
-    def access_of(self, name: str) -> Access:
-        """What a node wants to know."""
-        return self.sentinel_access if name.startswith("sentinel") else self.access
-
-    def _opened(self, node: str, options: dict[str, Any]) -> dict[str, Any]:
-        self._complete(options, self.access_of(str(node)))
-        return options
-
-    @staticmethod
-    def _complete(options: dict[str, Any], access: Access) -> None:
-        """Put in what a client does not say itself; who logs in as somebody else says all of it."""
-        missing = access.options
-        if options.get("username") is not None:
-            missing.pop("password")
-        for name, value in missing.items():
-            if options.get(name) is None:
-                options[name] = value
-
-    # -- what is not done --------------------------------------------------------------------------
+        _complete(options, self.access)
+        return self.connector.asynchronous(self.access, self.members.route)
 
     def make_node(self, spec: NodeSpec, handle: NodeHandle, site: Site) -> RealNode:
         """No node is made here."""
         return refuse()
 
-    start = kill = power_off = restart = pause = resume = refuse
-    cut = partition = delay = drop = heal = reload = refuse
-    files = put_files = disk = provide = refuse
+
+def _complete(options: dict[str, Any], access: Access) -> dict[str, Any]:
+    """Add the defaults of a client to its options."""
+    is_secure = access.tls is not None
+    if options.pop("ssl", is_secure) != is_secure or any(n.startswith("ssl_") for n in options):
+        raise TypeError("all connections of a lab share one TLS setup: give it to attach()")
+    options.setdefault("protocol", 2)  # RESP3 needs HELLO, which may be renamed or missing
+    if access.db:  # a cluster client refuses even 0
+        options.setdefault("db", access.db)
+    return options

@@ -1,0 +1,274 @@
+"""The book's labs, adapted to read servers that they did not start.
+
+An attached lab keeps one of these in private, and passes on only the calls that it lists
+(`labs.py`). The book's labs take a node's announced address to be the one they connect to. These
+look it up in the directory instead.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from secrets import token_hex
+from typing import Any, cast
+
+import redis
+import redis.asyncio
+from redis.backoff import NoBackoff
+from redis.retry import Retry
+
+from redislab.attached.directory import Node
+from redislab.attached.finding import SentinelFinder, sights_by_id
+from redislab.attached.watcher import Watcher
+from redislab.cluster.slots import ALL
+from redislab.labs.base import ASK_SECONDS, Named
+from redislab.labs.cluster import CLIENT_TIMEOUT_SECONDS, ClusterLab
+from redislab.labs.clusterstate import Sight
+from redislab.labs.clusterwriter import ClusterWriter
+from redislab.labs.network import NetworkLab
+from redislab.labs.refusals import refusal
+from redislab.labs.replication import Follower, ReplicationLab, ReplicationSnapshot, follower
+from redislab.labs.scenarios.recorded import RecordedLab
+from redislab.labs.sentinel import SentinelLab
+from redislab.labs.sentinelstate import Opinion, SentinelSnapshot, opinion
+from redislab.labs.single import SingleLab
+from redislab.labs.slotclient import SlotClient
+from redislab.labs.snapshot import NodeSnapshot
+from redislab.labs.writer import Reign, Writer
+from redislab.worlds.base import CLIENT, OBSERVER, Address, NodeHandle, World
+
+KEYS_EXPIRE_SECONDS = 3600
+
+
+class Backend(RecordedLab):
+    """What the four backends share."""
+
+    relayed = False
+
+    def __init__(self, watcher: Watcher) -> None:
+        self.keys_prefix = f"redislab:{token_hex(4)}:"
+        self.keys_expire_s = KEYS_EXPIRE_SECONDS
+        self.watcher = watcher
+        self.members = watcher.world.members
+        self._make_world = cast("Callable[..., World]", lambda *_, **__: watcher.world)
+        self._write_down({})
+        NetworkLab.__init__(self, "redis", 0)  # the labs' own constructors would start nodes
+
+    def name_of(self, node: Named | None) -> str:
+        """Return the name of a node. None is a reachable master, or else the first node."""
+        if node is not None:
+            return self.find(node).name
+        usable = [name for name in self.nodes if not self.members.named(name).problem]
+        masters = [name for name in self.nodes if self.watcher.member(name).role == "master"]
+        return next(iter([name for name in masters if name in usable] or masters or self.nodes))
+
+    def _one(self, node: Named | None) -> str:
+        return self.name_of(node)
+
+    def observer(self, name: str) -> Any:
+        """Return the client for the lab's own commands. It selects no database."""
+        if name not in self._observers:
+            self._observers[name] = self._world.client(
+                name,
+                OBSERVER,
+                db=0,
+                socket_timeout=ASK_SECONDS,
+                socket_connect_timeout=ASK_SECONDS,
+                retry=Retry(NoBackoff(), 0),
+                decode_responses=True,
+            )
+        return self._observers[name]
+
+    def _observer(self, name: str) -> redis.Redis:
+        return cast("redis.Redis", self.observer(name))
+
+    def _followers(self, nodes: Sequence[NodeSnapshot]) -> tuple[Follower, ...]:
+        by_name = {each.name: each for each in nodes}
+        by_address = {
+            address: by_name[node.name]
+            for address, node in list(self.members.aliases.items())
+            if node.name in by_name
+        }
+        found = []
+        for each in nodes:
+            if each.role == "slave":
+                upstream = str(each.info.get("master_host")), int(each.info.get("master_port", 0))
+                follows = self.watcher.member(each.name).follows
+                if upstream not in by_address and isinstance(follows, Node):
+                    # A replica and the Sentinels may use different names for one master.
+                    master = by_name.get(follows.name)
+                    if master is not None and _share_a_stream(each, master):
+                        by_address[upstream] = master
+                # Its master lists it under the port that it listens on, not that of a tunnel.
+                own = replace(each, port=int(each.info.get("tcp_port") or each.port))
+                found.append(follower(own, by_address))
+        return tuple(found)
+
+
+class ServerBackend(Backend, SingleLab):
+    """One server."""
+
+    @property
+    def node(self) -> NodeHandle:
+        """The handle of the server: its name, host and port."""
+        return self.find()
+
+
+class ReplicasBackend(Backend, ReplicationLab):
+    """A master and its replicas."""
+
+    @property
+    def master(self) -> NodeHandle:
+        """The master, as the servers report now.
+
+        Raises:
+            LookupError: No server that answers is a master.
+        """
+        name = self.snapshot().master
+        if not name:
+            reasons = ["no server of this lab is a master", *self.watcher.unreachable.values()]
+            raise refusal(LookupError("; ".join(reasons)), "No master can be reached.")
+        return self.nodes[name]
+
+    def snapshot(self) -> ReplicationSnapshot:
+        """What the servers report now. One that does not answer is not `up`."""
+        nodes = tuple(self._snapshot_of(handle) for handle in self.nodes.values())
+        followers = self._followers(nodes)
+        masters = [each.name for each in nodes if each.up and each.role != "slave"]
+        following = [each.master for each in followers]
+        master = max(masters, key=following.count, default="")
+        return ReplicationSnapshot(self.now, nodes, master, followers)
+
+
+class SentinelsBackend(Backend, SentinelLab):
+    """A master with replicas and Sentinels."""
+
+    def __init__(self, watcher: Watcher) -> None:
+        Backend.__init__(self, watcher)
+        self.service = cast("SentinelFinder", watcher.finder).service
+        self._sentinel_password = None  # the connections log in
+        self._writers = []
+        self._first = self.nodes[self.name_of(None)]
+
+    def name_in(self, detail: str) -> str:
+        """The server that an event of a Sentinel is about: "slave name 127.0.0.1 6380 ..."."""
+        _, _, host, port, *_ = detail.split(" ")
+        return self.members.name_at((host, int(port)))
+
+    def snapshot(self) -> SentinelSnapshot:
+        """What servers and Sentinels report now. One that does not answer is not `up`."""
+        nodes = tuple(self._snapshot_of(handle) for handle in self.servers)
+        return SentinelSnapshot(self.now, nodes, self._followers(nodes), self._opinions())
+
+    def _new_writer(self, name: str, **options: Any) -> Writer:
+        return _SentinelWriter(self, name, **options)
+
+    def _ask_opinion(self, client: Any, known: Opinion) -> Opinion:
+        """Votes come from events: the command that reads them is the one that asks for a vote."""
+        master, info = client.sentinel_master(self.service), client.info("sentinel")
+        leader, epoch = self.watcher.votes.get(known.name, ("*", 0))
+        return opinion(
+            replace(known, id=self.members.named(known.name).id),
+            master,
+            (0, leader, epoch),
+            info,
+            {address: node.name for address, node in list(self.members.aliases.items())},
+            {node.id: node.name for node in self.members.nodes},
+        )
+
+
+class ClusterBackend(Backend, ClusterLab):
+    """A cluster."""
+
+    def __init__(self, watcher: Watcher) -> None:
+        Backend.__init__(self, watcher)
+        self._ids, self._writers = {}, []
+
+    def id_of(self, node: Named) -> str:
+        """The ID of a node, 40 hexadecimal digits."""
+        return self.members.named(self.find(node).name).id
+
+    def slot_client(self, *, at: str = CLIENT, **options: Any) -> SlotClient:
+        """An asyncio client that shows its slot map, and counts redirections."""
+        timeouts = ("socket_timeout", "socket_connect_timeout")
+        options = dict.fromkeys(timeouts, CLIENT_TIMEOUT_SECONDS) | options
+
+        def connect(where: Address) -> redis.asyncio.Redis:
+            self.members.route(where)  # raises for an address that must not be used
+            return self._world.async_client(self.members.name_at(where), at, **options)
+
+        return SlotClient(connect, [self._seed_address(name) for name in self._seeds()])
+
+    def reigns(self, slot: int) -> list[Reign]:
+        """Which node was the master of a slot when, as far as was seen, to a second."""
+        names = {str(node.endpoint): node.name for node in self.members.nodes}
+        found: list[Reign] = []
+        owner, until, then = self.ask().owner(slot), float("inf"), ""
+        while owner:
+            promoted = [
+                event
+                for event in self.journal.events
+                if event.node == owner and event.kind == "promoted" and event.time < until
+            ]
+            since = promoted[-1].time if promoted else 0.0
+            found.append(Reign(since, owner, until, then))
+            until, then = since, owner
+            owner = names.get(promoted[-1].detail.rpartition(" ")[2], "") if promoted else ""
+        return found[::-1]
+
+    def _new_writer(self, name: str, **options: Any) -> ClusterWriter:
+        return _ClusterWriter(self, name, **options)
+
+    def _seeds(self) -> list[str]:
+        """The nodes that a client may ask for the slot map, healthy ones first."""
+        usable = [name for name in self.nodes if not self.members.named(name).problem]
+        return sorted(usable or self.nodes, key=lambda it: bool(self.watcher.member(it).trouble))
+
+    def _seed_address(self, name: str) -> Address:
+        """The address by which a client asks the directory for a node."""
+        node = self.members.named(name)
+        host, port = node.announced or ("", node.endpoint.port)
+        if not host or ":" in host:  # it has to fit into a URL, and is never looked up
+            host = f"{name}.invalid"
+            self.members.aliases[host, port] = node
+        return host, port
+
+    def _entrance(self, first: Named | None) -> NodeHandle:
+        name = self.find(first or self._seeds()[0]).name
+        return NodeHandle(name, *self._seed_address(name))
+
+    def _sights(self, name: str) -> dict[str, Sight]:
+        names = {node.id: node.name for node in self.members.nodes if node.name}
+        for _ in range(2):  # the first connection may be from before a restart
+            try:
+                return sights_by_id(self.tell(name, "NODES"), names)
+            except redis.ConnectionError:
+                continue
+            except redis.RedisError:
+                break
+        return {}
+
+    def _is_ok(self, name: str) -> bool | None:
+        try:
+            return "cluster_state:ok" in str(self.tell(name, "INFO"))
+        except redis.ResponseError:  # CLUSTER INFO is forbidden
+            served = sum(each.count for each in self._sights(name).values() if not each.failed)
+            return served == ALL.bit_length()
+        except redis.RedisError:
+            return None
+
+
+class _SentinelWriter(Writer):
+    def _node_at(self, where: Address) -> str:
+        return cast("Backend", self._lab).members.name_at(where)
+
+
+class _ClusterWriter(ClusterWriter):
+    def _node_at(self, where: Address) -> str:
+        return cast("Backend", self._lab).members.name_at(where)
+
+
+def _share_a_stream(one: NodeSnapshot, other: NodeSnapshot) -> bool:
+    infos: tuple[Mapping[str, Any], ...] = one.info, other.info
+    first, second = (info.get("master_replid") for info in infos)
+    return bool(first) and first == second

@@ -1,0 +1,367 @@
+"""What every attached lab offers.
+
+`AttachedLab` inherits nothing from the book's labs. It has a private backend, and its body is the
+complete list of its calls: those passed on as they are (`Offered`, `Call`), those that check
+`drills` first, and those that only explain why they refuse. A method that is added to a lab of the
+book does not appear here until somebody lists it.
+"""
+
+from __future__ import annotations
+
+import warnings
+from collections.abc import Mapping, Sequence
+from dataclasses import replace
+from html import escape
+from typing import TYPE_CHECKING, Any, NoReturn, Self, cast
+
+import redis
+from redis.exceptions import MovedError
+
+from redislab.attached import rules
+from redislab.attached.backends import (
+    Backend,
+)
+from redislab.attached.connections import NodeTalk
+from redislab.attached.directory import Node
+from redislab.attached.finding import ReplicationFinder
+from redislab.attached.offering import Call, Offered
+from redislab.attached.rules import DrillsOffError
+from redislab.attached.world import OutsideWorld, refuse
+from redislab.labs.base import Lab, Named
+from redislab.labs.byhand import FixedWriter
+from redislab.labs.events import EventTable
+from redislab.labs.numbered import NumberedWriter
+from redislab.labs.talk import REPLY_TIMEOUT_S, SILENCE_S, Talk, exchange_over, talk_to
+from redislab.worlds.base import Journal, NodeHandle, WorldError, check_rate
+from redislab.worlds.programs import Server
+
+if TYPE_CHECKING:
+    from redislab.benchmark import Result
+
+_TESTS = ("PING", "GET", "SET")
+_TAGS_MAX = 5000  # hash tags to try for one that a node serves
+
+
+class Place:
+    """What an attached lab shows of its world."""
+
+    def __init__(self, world: OutsideWorld) -> None:
+        self._backend = world
+
+    name = Offered[str]()
+    now = Offered[float]()
+    nodes = Offered[dict[str, NodeHandle]]()
+    state = Call[str]()
+    direct = Call[tuple[str, int]]()
+    server_of = Call[Server | None]()
+
+
+class AttachedLab:
+    """What every attached lab offers.
+
+    Attributes:
+        drills: Whether it may do what users notice.
+        keys_prefix: What all keys that it writes begin with.
+        keys_expire_s: The seconds after which they are gone.
+    """
+
+    def __init__(self, backend: Backend, *, drills: bool) -> None:
+        self.drills = drills
+        self._backend = backend
+        self._watcher = backend.watcher
+        self._world = backend.watcher.world
+        self._started: list[NumberedWriter] = []
+
+    # -- watching ----------------------------------------------------------------------------------
+
+    nodes = Offered[dict[str, NodeHandle]]()
+    find = Call[NodeHandle]()
+    server = Offered[Server]()
+    world = Offered[str]()
+    snapshot = Call[Any]()
+    glance = Call[Any]()
+    events = Offered[EventTable]()
+    journal = Offered[Journal]()
+    log = Call[str]()
+    keys_prefix = Offered[str](settable=True)
+    keys_expire_s = Offered[int](settable=True)
+
+    now = Offered[float]()
+    run = Call[Any]()
+    run_for = Call[None]()
+    run_silently = Call[None]()
+    run_until = Call[None]()
+    wait_until = Call[Any]()
+    after = Call[None]()
+    close = Call[None]()
+    closed = Offered[bool]()
+
+    # Bookkeeping that views and helpers expect of a lab. None of it reaches a server.
+    actions = Offered[tuple[Any, ...]]()
+    adopt = Call[None]()
+    beside = Offered[dict[str, Any]]()
+    cuts = Offered[tuple[Any, ...]]()
+    delays = Offered[tuple[Any, ...]]()
+    doing = Call[Any]()
+    done = Call[Any]()
+    horizon = Offered[float]()
+    kind = Offered[Any]()
+    looking = Call[Any]()
+    read_scenario = Call[Any]()
+    relayed = Offered[bool]()
+    seed = Offered[int]()
+    settle_at = Call[None]()
+
+    def __enter__(self) -> Self:
+        self._backend.__enter__()
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.close()
+
+    def __repr__(self) -> str:
+        if self.closed:
+            return f"<{type(self).__name__}, closed>"
+        shown = [f"{each.name} {each.host}:{each.port}" for each in self.nodes.values()][:6]
+        more = len(self.nodes) - len(shown)
+        rest = f" and {more} more" if more else ""
+        if unreachable := self.unreachable:
+            rest += f"; unreachable: {', '.join(unreachable)}"
+        return f"<{type(self).__name__}, {self.server}: {', '.join(shown)}{rest}>"
+
+    def _repr_html_(self) -> str:
+        table = self._backend._repr_html_()
+        notes = "".join(f"<p>{escape(reason)}</p>" for reason in self.unreachable.values())
+        return table.replace(type(self._backend).__name__, type(self).__name__, 1) + notes
+
+    @property
+    def unreachable(self) -> dict[str, str]:
+        """The given or announced addresses that the lab does not use, each with the reason."""
+        return dict(self._watcher.unreachable)
+
+    @property
+    def place(self) -> Place:
+        """The names, addresses and states of the nodes."""
+        return Place(self._world)
+
+    @property
+    def changed(self) -> int:
+        """How often something has happened, as far as is known without a question."""
+        return self._watcher.changed
+
+    @property
+    def is_writing(self) -> bool:
+        """Whether a client of the lab writes now."""
+        return any(writer.is_running for writer in self._started)
+
+    def needs(self, seconds: float = 5.0) -> dict[str, float]:
+        """What `redislab.choosing` asks, as far as the servers know it. Nothing is written.
+
+            choose(lab.needs(), outage_s=60, lost_writes=1000)
+
+        It warns if a server could not be counted.
+
+        Args:
+            seconds: How long to count reads and writes. Do it at the busiest hour.
+        """
+        from redislab.attached.counting import needs_of
+
+        nodes = [node for node in self._watcher.topology if not node.is_sentinel]
+        before = {node.name: self._statistics(node) for node in nodes}
+        began = self.now
+        self.run_for(seconds)
+        after = {node.name: self._statistics(node) for node in nodes}
+        if silent := [str(n.endpoint) for n in nodes if not (before[n.name] and after[n.name])]:
+            warnings.warn(f"the numbers leave out {', '.join(silent)}: no answer", stacklevel=2)
+        return needs_of(before, after, self.now - began)
+
+    def _statistics(self, node: Node) -> Mapping[str, Any]:
+        try:
+            return cast("Mapping[str, Any]", self._backend.observer(node.name).info("all"))
+        except redis.RedisError:
+            return {}
+
+    # -- writing and measuring, below the lab's prefix ---------------------------------------------
+
+    def measure(
+        self,
+        test: str | Sequence[str | bytes] = "GET",
+        node: Named | None = None,
+        **options: Any,
+    ) -> Result:
+        """Measure a server with one client, for a second.
+
+        More clients, a pipeline, or more than five seconds are a load that users may notice, and
+        need `drills=True`.
+
+        Args:
+            test: "PING", "GET" or "SET", with a key of the lab's own; or a command as a list of
+                words. One that does more than read needs drills.
+            node: The server. None means the master, or the first one.
+            options: As for every lab: `clients`, `duration_s`, `payload` in bytes, and others.
+
+        Raises:
+            DrillsOffError: This would be a load, and drills are not allowed.
+            ValueError: There is no such test.
+        """
+        from redislab import benchmark
+
+        for name in rules.CONNECTION_OPTIONS:
+            if name in options:
+                raise TypeError(f"measure takes no {name}=: it connects to a node of the lab")
+        options = {"clients": 1, "duration_s": 1.0, **options}
+        if heavy := rules.heavy_option(options):
+            shown = f"={options[heavy]}" if isinstance(options[heavy], int | float) else ""
+            self._drill(f"a load with {heavy}{shown}")
+        target = self._node(node)
+        words = self._words(test, target.name, int(options.pop("payload", 3)))
+        where = self._world.connector.load_settings(self._world.access_of(target), target)
+        result = benchmark.run(benchmark.settings_for(words, **(where | options)))
+        tls = result.settings.tls and replace(result.settings.tls, key_password=None)
+        return replace(result, settings=replace(result.settings, password=None, tls=tls))
+
+    def _words(self, test: str | Sequence[str | bytes], node: str, payload: int) -> list[Any]:
+        if not isinstance(test, str):
+            words = list(test)
+            if not words:
+                raise ValueError("a command has at least one word")
+            if not rules.is_plain_read(command := rules.command_word(words[0])):
+                self._drill(f"a load of {command}")
+            return words
+        word = test.upper()
+        if word not in _TESTS:
+            raise ValueError(f"there are {', '.join(_TESTS)}, or a command as a list of words")
+        if word == "PING":
+            return [word]
+        more = ["x" * payload, "EX", str(self.keys_expire_s)] if word == "SET" else []
+        return [word, self._key_at(node, "measured"), *more]
+
+    def _key_at(self, node: str, name: str) -> str:
+        """Return a key of the lab's own that a node serves."""
+        key, finder = f"{self.keys_prefix}{name}", self._watcher.finder
+        if not (isinstance(finder, ReplicationFinder) and finder.is_sharded):
+            return key
+        # Without CLUSTER there is no slot map, but a node redirects keys that are not its own.
+        for number in range(_TAGS_MAX):
+            try:
+                self._backend.observer(node).get(tagged := f"{key}:{{{number}}}")
+            except MovedError:
+                continue
+            return tagged
+        raise ValueError(f"{node} serves no slots: use a master")
+
+    def _check_rate(self, rate: float) -> None:
+        check_rate(rate, "writes")
+        if rate > rules.WRITE_RATE_MAX:
+            self._drill(f"a writer with rate={rate:g}")
+
+    def _fixed_writer(self, node: NodeHandle, rate: float) -> FixedWriter:
+        name = self._key_at(node.name, f"write-{len(self._started) + 1}")
+        writer = FixedWriter(cast("Any", self._backend), node, name=name, rate=rate)
+        self._started.append(writer)
+        return writer
+
+    # -- the caller's own commands, which are sent as they are -------------------------------------
+
+    client = Call[Any]()
+    async_client = Call[Any]()
+
+    def cli(self, command: str, node: Named | None = None, *, password: str | None = None) -> str:
+        """What redis-cli prints for a command. The lab logs in, and does not check the command.
+
+        Args:
+            command: The command line, such as "INFO memory".
+            node: The server. None means the master, or the first one.
+            password: Another password.
+        """
+        talk = self._talk(node, password, timeout_s=None)
+        try:
+            return cast("str", self.run(talk.answer(command)))
+        finally:
+            if not self.closed:
+                self.run(talk.close())
+
+    def exchange(
+        self,
+        data: bytes,
+        node: Named | None = None,
+        *,
+        wait_s: float = 1.0,
+        silence_s: float = SILENCE_S,
+    ) -> bytes:
+        """Send raw bytes on a new connection, without a login, and return what comes back."""
+        endpoint = self._node(node).route()
+
+        async def send() -> bytes:
+            streams = await self._world.connector.open(endpoint)
+            return await exchange_over(*streams, data, wait_s, silence_s)
+
+        return cast("bytes", self.run(send()))
+
+    def _talk(self, node: Named | None, password: str | None, *, timeout_s: float | None) -> Talk:
+        target = self._node(node)
+        access = self._world.access_of(target)
+        if password is not None:
+            access = access.with_login(access.username, password)
+        return NodeTalk(target, access, self._world.connector, timeout_s=timeout_s)
+
+    def _node(self, node: Named | None) -> Node:
+        return self._world.members.named(self._backend.name_of(node))
+
+    # -- drills ------------------------------------------------------------------------------------
+
+    def pause_writes(self, seconds: float = 5.0, node: Named | None = None) -> None:
+        """Let writes wait, as `CLIENT PAUSE ... WRITE` does. Reads go on.
+
+        Args:
+            seconds: How long, 30 at most.
+            node: The server. None means the master, or the first one.
+
+        Raises:
+            DrillsOffError: Drills are not allowed.
+            ValueError: That is too long.
+        """
+        if not 0 < seconds <= rules.PAUSE_SECONDS_MAX:
+            raise ValueError(f"writes wait for {rules.PAUSE_SECONDS_MAX:g} seconds at most")
+        name = self._backend.name_of(node)
+        self._drill(f"CLIENT PAUSE at {name}")
+        milliseconds = round(seconds * 1000)
+        self._backend.observer(name).execute_command("CLIENT", "PAUSE", milliseconds, "WRITE")
+        self._world.journal.event(name, "pause", f"writes wait for up to {seconds:g} s")
+
+    def resume_writes(self, node: Named | None = None) -> None:
+        """End a pause early, as `CLIENT UNPAUSE` does: a drill, since it may be an operator's."""
+        name = self._backend.name_of(node)
+        self._drill(f"CLIENT UNPAUSE at {name}")
+        self._backend.observer(name).execute_command("CLIENT", "UNPAUSE")
+        self._world.journal.event(name, "resume", "writes go on")
+
+    def _drill(self, what: str) -> None:
+        if not self.drills:
+            raise DrillsOffError(
+                f"{what} is something that users may notice. If you mean it, attach with"
+                " drills=True"
+            )
+
+    # -- names that only explain why they refuse ---------------------------------------------------
+
+    kill = power_off = restart = pause = resume = drift = jump = refuse
+    cut = partition = delay = drop = heal = files = put_files = disk = refuse
+    fork = from_scenario = say_again = refuse
+
+    def scenario(self) -> NoReturn:
+        """Raise ValueError: what happened to these servers cannot be replayed."""
+        raise ValueError("servers that run elsewhere have no scenario")
+
+    def benchmark(self, *_words: str, **_options: Any) -> NoReturn:
+        """Raise WorldError: it would write keys that are not the lab's own. Use `measure`."""
+        raise WorldError("a benchmark leaves keys behind that nobody knows: use lab.measure")
+
+
+# `%redis` finds a notebook's lab by its type. A virtual subclass inherits nothing.
+Lab.register(AttachedLab)
+
+
+@talk_to.register
+def _talk_to_attached(lab: AttachedLab, node: NodeHandle) -> Talk:
+    return lab._talk(node, None, timeout_s=REPLY_TIMEOUT_S)

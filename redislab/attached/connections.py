@@ -1,0 +1,241 @@
+"""Open connections to attached servers: one login, one TLS setup and one way to pick the endpoint.
+
+redis-py's blocking and asyncio clients, `cli` and the load generator all get theirs from a
+`Connector`. The password is put in by the connection, so no client or pool has it in its `repr`.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import socket
+import ssl
+from collections.abc import Awaitable, Callable, Sequence
+from dataclasses import replace
+from typing import Any, TypeVar
+
+import redis
+import redis.asyncio
+
+from redislab.attached.addresses import Access, AddressError
+from redislab.attached.directory import Endpoint, Node
+from redislab.benchmark.connection import tls_context
+from redislab.benchmark.settings import Tls
+from redislab.labs.talk import Talk
+from redislab.wire.replies import Reply, ReplyParser
+from redislab.worlds.background import OWNER
+from redislab.worlds.base import Address, NodeHandle
+
+T = TypeVar("T")
+
+CONNECT_SECONDS = 10.0
+HIDDEN = "(hidden)"
+
+Route = Callable[[Address], Endpoint]
+"""Turns the address that a client asks for into the endpoint to connect to."""
+
+
+class Connector:
+    """Makes connections with one TLS setup.
+
+    Raises:
+        AddressError: A certificate or key cannot be loaded.
+    """
+
+    def __init__(self, tls: Tls | None) -> None:
+        self._tls = tls
+        self.context: ssl.SSLContext | None = None
+        try:
+            self.context = None if tls is None else tls_context(tls)
+        except (OSError, ValueError) as failure:
+            raise AddressError(
+                f"cannot set up TLS ({failure}): check the files, the ciphers and ssl_password"
+            ) from None
+
+    def blocking(self, access: Access, route: Route) -> type[redis.Connection]:
+        """Return a connection class for redis-py's blocking clients."""
+        return type("AttachedConnection", (_Blocking,), self._members(access, route))
+
+    def asynchronous(self, access: Access, route: Route) -> type[redis.asyncio.Connection]:
+        """Return a connection class for redis-py's asyncio clients."""
+        return type("AttachedConnection", (_Asynchronous,), self._members(access, route))
+
+    async def open(self, endpoint: Endpoint) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+        """Open a stream, without logging in."""
+
+        async def connect(where: Endpoint) -> tuple[asyncio.StreamReader, asyncio.StreamWriter]:
+            async with asyncio.timeout(CONNECT_SECONDS):
+                return await asyncio.open_connection(**_stream_arguments(where, self.context))
+
+        return await _dial(endpoint, connect, CONNECT_SECONDS)
+
+    def load_settings(self, access: Access, node: Node) -> dict[str, Any]:
+        """Return where and how the load generator connects; it runs in another process."""
+        endpoint = node.route()
+        username, password = _login(access.username, access.password)
+        if node.server.version < (6,):  # which has no users
+            username = access.username
+        return {
+            "host": endpoint.host,
+            "port": endpoint.port,
+            "username": username,
+            "password": password,
+            "db": access.db,
+            "tls": None if self._tls is None else replace(self._tls, sni=endpoint.name),
+        }
+
+    def _members(self, access: Access, route: Route) -> dict[str, Any]:
+        return {"access": access, "route": staticmethod(route), "context": self.context}
+
+
+class NodeTalk(Talk):
+    """The connection behind `cli` and `%redis`, which logs in and selects the database."""
+
+    def __init__(
+        self, node: Node, access: Access, connector: Connector, *, timeout_s: float | None
+    ) -> None:
+        handle = NodeHandle(node.name, node.endpoint.host, node.endpoint.port)
+        super().__init__(handle, timeout_s=timeout_s)
+        self._target, self._access, self._connector = node, access, connector
+
+    async def ask(self, words: Sequence[bytes]) -> Reply:
+        """Send a request and return its reply."""
+        if self._target.problem:
+            raise ConnectionError(self._target.problem)
+        return await super().ask(words)
+
+    async def _connect(self) -> None:
+        self._parser = ReplyParser()
+        self._streams = await self._connector.open(self._target.endpoint)
+        access = self._access
+        if access.username or access.password:
+            # If it is refused, the reply to the next command says so, as in redis-cli.
+            user = [access.username.encode()] if access.username else []
+            await self._request([b"AUTH", *user, (access.password or "").encode()])
+        if access.db:
+            reply = await self._request([b"SELECT", b"%d" % access.db])
+            if reply.is_error:  # the command would run in the wrong database
+                raise ConnectionError((reply.text or b"").decode(errors="replace"))
+
+
+def _login(username: str | None, password: str | None) -> tuple[str | None, str | None]:
+    """Name the default user, as HELLO does: then a server without a password accepts the login."""
+    if not username and not password:
+        return None, None
+    return username or "default", password or ""
+
+
+def _with_login(access: Access, options: dict[str, Any]) -> dict[str, Any]:
+    """Add the lab's login, unless the caller logs in as another user."""
+    if options.get("username") or options.get("credential_provider"):
+        return options
+    username, password = _login(access.username, options.get("password") or access.password)
+    return options | {"username": username, "password": password}
+
+
+def _without_password(failure: redis.RedisError, password: object) -> redis.RedisError:
+    """Copy a login error. Redis quotes the arguments of a command that it does not know."""
+    text = str(failure).partition(", with args")[0]
+    if isinstance(password, str) and password and not _is_standard(text):
+        text = text.replace(password, HIDDEN)
+    return type(failure)(text)
+
+
+def _is_standard(text: str) -> bool:
+    """Whether this is a fixed message, in which hiding a password like "user" would reveal it."""
+    return text.startswith(("invalid username-password pair", "unknown command"))
+
+
+async def _dial(
+    endpoint: Endpoint, connect: Callable[[Endpoint], Awaitable[T]], lookup_s: float | None
+) -> T:
+    """Connect to the first IP address of an endpoint that accepts.
+
+    Given a name, uvloop would bypass Python's resolver, in threads that a fork does not survive.
+    """
+    async with asyncio.timeout(lookup_s):
+        try:
+            rows = await asyncio.get_running_loop().getaddrinfo(
+                endpoint.host, endpoint.port, type=socket.SOCK_STREAM
+            )
+        except UnicodeError:
+            raise socket.gaierror(socket.EAI_NONAME, "Not a valid host name") from None
+    *others, last = (replace(endpoint, host=str(row[4][0])) for row in rows)
+    before = OWNER.set(None)  # the world's loop cannot track a TLS connection
+    try:
+        for each in others:
+            try:
+                return await connect(each)
+            except ssl.SSLError:
+                raise
+            except OSError:
+                continue
+        return await connect(last)
+    finally:
+        OWNER.reset(before)
+
+
+def _stream_arguments(endpoint: Endpoint, context: ssl.SSLContext | None) -> dict[str, Any]:
+    secured = {} if context is None else {"ssl": context, "server_hostname": endpoint.name}
+    return {"host": endpoint.host, "port": endpoint.port, **secured}
+
+
+class _Blocking(redis.Connection):
+    access: Access
+    route: Route
+    context: ssl.SSLContext | None
+
+    def __init__(self, **options: Any) -> None:
+        super().__init__(**_with_login(self.access, options))  # type: ignore[no-untyped-call]
+
+    def _connect(self) -> socket.socket:
+        asked = self.host, self.port
+        endpoint = self.route(asked)
+        self.host, self.port = endpoint.host, endpoint.port
+        try:
+            sock: socket.socket = super()._connect()  # type: ignore[no-untyped-call]
+        finally:
+            self.host, self.port = asked
+        if self.context is None:
+            return sock
+        with sock:  # wrapping detaches it, so this only closes it after a failure
+            return self.context.wrap_socket(sock, server_hostname=endpoint.name)
+
+    def on_connect_check_health(self, check_health: bool = True) -> None:
+        try:
+            return super().on_connect_check_health(check_health)  # type: ignore[no-any-return]
+        except (redis.ResponseError, redis.AuthenticationError) as failure:
+            error = _without_password(failure, self.password)
+        raise error  # outside the handler, or the original would be its context
+
+
+class _Asynchronous(redis.asyncio.Connection):
+    access: Access
+    route: Route
+    context: ssl.SSLContext | None
+
+    def __init__(self, **options: Any) -> None:
+        super().__init__(**_with_login(self.access, options))
+
+    def _connection_arguments(self) -> dict[str, Any]:
+        return _stream_arguments(self._dialed, self.context)
+
+    async def _connect(self) -> None:
+        connect = super()._connect
+
+        async def connect_to(where: Endpoint) -> None:
+            self._dialed = where
+            await connect()  # type: ignore[no-untyped-call]
+
+        await _dial(self.route((self.host, self.port)), connect_to, self.socket_connect_timeout)
+
+    async def on_connect_check_health(self, check_health: bool = True) -> None:
+        try:
+            return await super().on_connect_check_health(check_health)
+        except (redis.ResponseError, redis.AuthenticationError) as failure:
+            error = _without_password(failure, self.password)
+        raise error  # outside the handler, or the original would be its context
+
+    async def send_packed_command(self, command: Any, check_health: bool = True) -> None:
+        # A writer may have reconnected before the lab saw that another server has the address.
+        self.route((self.host, self.port))
+        await super().send_packed_command(command, check_health)

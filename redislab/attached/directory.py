@@ -1,0 +1,145 @@
+"""Which servers belong to the lab, and where this machine reaches each of them.
+
+Servers announce the addresses that are valid in their own network. Through a tunnel or a mapped
+port, such an address leads nowhere, or to an unrelated server. So announced addresses are only keys
+into this directory, and connections go to the endpoint at which a node has proved its identity.
+"""
+
+from __future__ import annotations
+
+import socket
+from dataclasses import dataclass
+
+import redis
+
+from redislab.attached.addresses import written
+from redislab.worlds.base import Address
+from redislab.worlds.programs import Server
+
+UNKNOWN = Server("Redis", (0,), (0,))
+
+
+@dataclass(frozen=True, slots=True)
+class Endpoint:
+    """Where to connect.
+
+    Attributes:
+        host: A name, or one of several IP addresses of a name.
+        port: The port.
+        name: The name that a TLS certificate must have.
+    """
+
+    host: str
+    port: int
+    name: str
+
+    @classmethod
+    def at(cls, address: Address) -> Endpoint:
+        """The endpoint for an address as it is."""
+        return cls(*address, name=address[0])
+
+    def __str__(self) -> str:
+        return written((self.host, self.port))
+
+
+@dataclass(eq=False, slots=True)
+class Node:
+    """One server or Sentinel, however many addresses it has.
+
+    Attributes:
+        endpoint: Where it is reached; while it has a `problem`, where it was announced or last was.
+        is_sentinel: Whether it is a Sentinel.
+        name: Its name in the lab, such as "redis-1".
+        id: What its peers know it by: a cluster node's ID, a Sentinel's ID, or else its run ID.
+        run_id: From its INFO.
+        is_given: Whether the endpoint came from the user.
+        announced: The address that its peers use.
+        problem: Why the lab must not connect to it. Empty once it has proved its identity.
+        server: Which program it is.
+    """
+
+    endpoint: Endpoint
+    is_sentinel: bool = False
+    name: str = ""
+    id: str = ""
+    run_id: str = ""
+    is_given: bool = False
+    announced: Address | None = None
+    problem: str = ""
+    server: Server = UNKNOWN
+
+    def route(self) -> Endpoint:
+        """Return the endpoint, or raise redis.ConnectionError if it must not be used."""
+        if self.problem:
+            raise redis.ConnectionError(f"{self.name} is unreachable: {self.problem}")
+        return self.endpoint
+
+
+class Directory:
+    """The nodes of a lab. The lab's loop writes it, and any thread reads it.
+
+    Attributes:
+        nodes: In the order in which they were found.
+        aliases: The nodes by their announced addresses.
+        is_cluster: Whether they form a cluster.
+    """
+
+    def __init__(self) -> None:
+        self.nodes: list[Node] = []
+        self.aliases: dict[Address, Node] = {}
+        self.is_cluster = False
+
+    def add(self, node: Node) -> Node:
+        """Add a node, and return it."""
+        self.nodes.append(node)
+        return node
+
+    def named(self, name: str) -> Node:
+        """Return the node with a name, or raise KeyError."""
+        for node in self.nodes:
+            if node.name == name:
+                return node
+        raise KeyError(f"no node {name!r}")
+
+    def with_id(self, wanted: str) -> Node | None:
+        """Return the node with this ID or run ID."""
+        return next((n for n in self.nodes if wanted and wanted in {n.id, n.run_id}), None)
+
+    def announced_at(self, address: Address) -> Node | None:
+        """Return the node that servers mean by an address."""
+        host, port = address[0], int(address[1])
+        node = self.aliases.get((host, port))
+        if node is None and self.is_cluster:
+            # A cluster may leave the host out, and redis-py rewrites "localhost". A wrong guess
+            # reaches another member, which redirects.
+            same = {each for alias, each in list(self.aliases.items()) if alias[1] == port}
+            node = same.pop() if len(same) == 1 else None
+        return node
+
+    def name_at(self, address: Address) -> str:
+        """Return the name of the node at an announced address, or else the address."""
+        node = self.announced_at(address)
+        return node.name if node is not None and node.name else written(address)
+
+    def route(self, address: Address) -> Endpoint:
+        """Return the endpoint for an announced address, or raise redis.ConnectionError."""
+        node = self.announced_at(address)
+        if node is None:
+            raise redis.ConnectionError(f"{written(address)} is not a known server of this lab")
+        return node.route()
+
+
+def endpoints_of(address: Address) -> list[Endpoint]:
+    """Expand a name with several IP addresses, which may be different servers; IPv4 comes first.
+
+    A name with one address is kept, so that it is looked up again after a failover by DNS.
+    """
+    host, port = address
+    try:
+        rows = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+    except (OSError, UnicodeError):
+        rows = []  # connecting reports it
+    numbers = sorted(dict.fromkeys(str(row[4][0]) for row in rows), key=lambda each: ":" in each)
+    if len(numbers) < 2:
+        return [Endpoint.at(address)]
+    return [Endpoint(number, port, host) for number in numbers]

@@ -1,0 +1,34 @@
+"""Declare, name by name, what an attached lab passes on to its private backend."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from typing import Any, Generic, TypeVar, cast
+
+T = TypeVar("T")
+
+
+class Offered(Generic[T]):
+    """An attribute of `_backend` that its owner offers under the same name.
+
+    Args:
+        settable: Whether it can be assigned to.
+    """
+
+    def __init__(self, *, settable: bool = False) -> None:
+        self._settable = settable
+
+    def __set_name__(self, owner: type, name: str) -> None:
+        self._name = name
+
+    def __get__(self, instance: Any, owner: type | None = None) -> T:
+        return cast("T", self if instance is None else getattr(instance._backend, self._name))
+
+    def __set__(self, instance: Any, value: T) -> None:
+        if not self._settable:
+            raise AttributeError(f"{self._name} is read-only")
+        setattr(instance._backend, self._name, value)
+
+
+Call = Offered[Callable[..., T]]
+"""An offered method, by what it returns."""

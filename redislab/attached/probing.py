@@ -1,0 +1,190 @@
+"""Ask an endpoint which server it is, and explain why it does not answer."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from contextlib import suppress
+from dataclasses import dataclass
+from typing import Any, Literal
+
+import redis
+import redis.asyncio
+from redis.asyncio.retry import Retry
+from redis.backoff import NoBackoff
+from redis.exceptions import NoPermissionError
+
+from redislab.attached.addresses import Access
+from redislab.attached.directory import UNKNOWN, Endpoint
+from redislab.attached.world import OutsideWorld
+from redislab.worlds.common import stock_async_client
+from redislab.worlds.programs import Server
+
+ANSWER_SECONDS = 2.0
+
+Kind = Literal["servers", "sentinel", "cluster"]
+
+
+@dataclass(frozen=True, slots=True)
+class Identity:
+    """What answered at an endpoint. Managed services leave out many fields of INFO.
+
+    Attributes:
+        endpoint: Where it answered.
+        kind: What it is part of. A cluster node that refuses CLUSTER NODES counts as "servers".
+        id: What its peers know it by; see `Node`.
+        info: Its INFO.
+    """
+
+    endpoint: Endpoint
+    kind: Kind
+    id: str
+    info: Mapping[str, Any]
+
+    @property
+    def run_id(self) -> str:
+        """The ID of the process. Without one, the name that it was reached by has to do."""
+        return str(self.info.get("run_id") or f"{self.endpoint.name}:{self.endpoint.port}")
+
+    @property
+    def replication_id(self) -> str:
+        """The ID that a master shares with its replicas, or empty.
+
+        The second ID does not count: a former replica keeps it after it was split off for good.
+        """
+        return str(self.info.get("master_replid") or "")
+
+    @property
+    def server(self) -> Server:
+        """Which program it is."""
+        info = self.info
+        name = "Valkey" if "valkey_version" in info else "Redis"
+        version = info.get("redis_version", "")
+        release, compatible = (
+            tuple(int(part) for part in str(text).split(".") if part.isdecimal())
+            for text in (info.get("valkey_version", version), version)
+        )
+        return Server(name, release, compatible) if release else UNKNOWN
+
+
+@dataclass(frozen=True, slots=True)
+class Failure:
+    """Why an endpoint cannot be used.
+
+    Attributes:
+        reason: A sentence that begins with the address.
+        is_denied: Whether a server answered and refused the login or the command.
+    """
+
+    reason: str
+    is_denied: bool = False
+
+
+class Prober:
+    """Sends the lab's own questions, over one connection per endpoint and login."""
+
+    def __init__(self, world: OutsideWorld) -> None:
+        self._world = world
+        self._clients: dict[tuple[Endpoint, Access], redis.asyncio.Redis] = {}
+
+    async def identify(self, endpoint: Endpoint, access: Access) -> Identity | Failure:
+        """Ask who is at an endpoint."""
+        try:
+            info = await self.ask(endpoint, access, "INFO")
+            mode = mode_of(info)
+            # Either question may be forbidden, and the lab works with what it has.
+            with suppress(redis.ResponseError):
+                if mode == "cluster":
+                    lines = str(await self.ask(endpoint, access, "CLUSTER", "NODES")).splitlines()
+                    for words in (line.split() for line in lines):
+                        if len(words) > 2 and "myself" in words[2].split(","):
+                            return Identity(endpoint, "cluster", words[0], info)
+                if mode == "sentinel":
+                    own_id = await self.ask(endpoint, access, "SENTINEL", "MYID")
+                    return Identity(endpoint, "sentinel", str(own_id), info)
+        except (redis.RedisError, OSError) as failure:
+            is_denied = isinstance(failure, redis.AuthenticationError | NoPermissionError)
+            return Failure(f"{endpoint} {_explain(failure, access)}", is_denied)
+        if mode == "sentinel":
+            return Identity(endpoint, "sentinel", "", info)
+        return Identity(endpoint, "servers", str(info.get("run_id", "")), info)
+
+    async def introduce(self, endpoint: Endpoint) -> Identity | Failure:
+        """Identify an endpoint that the user gave, which may be a server or a Sentinel.
+
+        Sentinels may want their own login, the servers' login, or none. The one that they accept is
+        kept for all of them.
+        """
+        world = self._world
+        first = await self.identify(endpoint, world.access)
+        if first.kind != "sentinel" if isinstance(first, Identity) else not first.is_denied:
+            return first
+        shared = Access(world.access.username, world.access.password, world.access.tls)
+        for access in dict.fromkeys([world.sentinel_access, shared, Access(tls=shared.tls)]):
+            found = first if access == world.access else await self.identify(endpoint, access)
+            if isinstance(found, Identity) and found.kind == "sentinel":
+                world.sentinel_access = access
+                return found
+        return first
+
+    async def ask(self, endpoint: Endpoint, access: Access, *words: object) -> Any:
+        """Send a command, and return the reply; raises redis.RedisError or OSError."""
+        client: Any = self.client(endpoint, access)
+        try:
+            return await client.execute_command(*words)
+        except (redis.RedisError, OSError):
+            raise
+        # A connection that breaks in redis-py's hands may end in any exception.
+        except Exception as failure:
+            raise redis.ConnectionError(str(failure)) from failure
+
+    async def hang_up(self, endpoint: Endpoint) -> None:
+        """Close the connections to an endpoint."""
+        for (where, _), client in list(self._clients.items()):
+            if where == endpoint:
+                with suppress(redis.RedisError, OSError):
+                    await client.connection_pool.disconnect(inuse_connections=False)
+
+    def client(self, endpoint: Endpoint, access: Access) -> redis.asyncio.Redis:
+        """Return the client for an endpoint. It selects no database."""
+        client = self._clients.get((endpoint, access))
+        if client is None:
+            options: dict[str, Any] = {
+                "protocol": 2,
+                "decode_responses": True,
+                "encoding_errors": "replace",
+                "socket_timeout": ANSWER_SECONDS,
+                "socket_connect_timeout": ANSWER_SECONDS,
+                "retry": Retry(NoBackoff(), 0),
+            }
+            kind = self._world.connector.asynchronous(access, lambda _: endpoint)
+            client = stock_async_client(kind, endpoint.host, endpoint.port, options)
+            self._clients[endpoint, access] = client
+            self._world.keep(client)
+        return client
+
+
+def mode_of(info: Mapping[str, Any]) -> str:
+    """Return "standalone", "sentinel" or "cluster"; empty if INFO does not say."""
+    return str(info.get("redis_mode") or info.get("server_mode") or "")
+
+
+def _explain(failure: Exception, access: Access) -> str:
+    """Say what keeps the lab out, and what to do about it."""
+    text = str(failure)
+    if isinstance(failure, redis.AuthenticationError) or text.startswith("NOAUTH"):
+        if access.password is None:
+            return "asks for a password: give one in the address, redis://user:password@host:port"
+        return "does not accept this user name and password"
+    if isinstance(failure, NoPermissionError):
+        return f"does not let this user look ({text}): it needs +ping and +info"
+    if isinstance(failure, redis.ResponseError):
+        return f"refuses a command that the lab needs: {text}"
+    if "mismatch" in text and "CERTIFICATE_VERIFY_FAILED" in text:
+        return f"has a certificate for another name ({text}): use that name in the address"
+    if "CERTIFICATE_VERIFY_FAILED" in text:
+        return f"has a certificate that is not trusted here ({text}): give ssl_ca_certs='ca.crt'"
+    if access.tls is not None and "WRONG_VERSION" in text:
+        return "does not speak TLS there: begin the address with redis://"
+    if access.tls is None and ("closed" in text or "reset" in text):
+        return "hangs up on a plain connection: does it want TLS? Then say rediss://"
+    return f"does not answer: {text or type(failure).__name__}"

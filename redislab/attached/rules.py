@@ -1,0 +1,63 @@
+"""What an attached lab may send without `drills=True`. Whatever is not listed here is a drill."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from typing import Any
+
+from redislab.server.facts import COMMANDS
+from redislab.worlds.base import WorldError
+
+PAUSE_SECONDS_MAX = 30.0
+WRITE_RATE_MAX = 1000.0
+"""Writes a second. Each one is a key that stays for an hour."""
+
+READ_ONLY_CLUSTER_COMMANDS = frozenset(
+    {
+        *("COUNT-FAILURE-REPORTS", "COUNTKEYSINSLOT", "GETKEYSINSLOT", "HELP", "INFO", "KEYSLOT"),
+        *("LINKS", "MYID", "MYSHARDID", "NODES", "REPLICAS", "SHARDS", "SLAVES", "SLOTS"),
+    }
+)
+
+# A light load is one client for a few seconds.
+LOAD_LIMITS = {"clients": 1, "pipeline": 1, "duration_s": 5.0, "payload": 100_000}
+_HARMLESS_LOAD_OPTIONS = (
+    *("arrivals", "db", "digits", "keyspace", "password", "protocol", "rate", "seed"),
+    *("stop_on_error", "username", "window_s"),
+)
+# These would take the lab's password to a server that was not verified.
+CONNECTION_OPTIONS = ("host", "port", "unix_socket", "nodes", "tls")
+
+# Redis flags these as read-only, but they can stall the server, or change a key or its idle time.
+_RISKY_CATEGORIES = ("@dangerous", "@scripting")
+_RISKY_READS = (b"lolwut", b"pfcount", b"touch")
+
+
+class DrillsOffError(WorldError):
+    """What was asked for would be noticed by users, and drills are not allowed."""
+
+
+def command_word(word: object) -> str:
+    """Return a word of a command in capitals."""
+    return (word.decode(errors="replace") if isinstance(word, bytes) else str(word)).upper()
+
+
+def is_plain_read(command: str) -> bool:
+    """Whether a command does nothing but read data."""
+    name = command.lower().encode(errors="replace")
+    fact = COMMANDS.get(name)
+    if fact is None or "readonly" not in fact.flags or name in _RISKY_READS:
+        return name == b"ping"
+    return not any(category in fact.categories for category in _RISKY_CATEGORIES)
+
+
+def heavy_option(options: Mapping[str, Any]) -> str | None:
+    """Return the first option of `measure` that makes it more than a light load."""
+    defaults = {"requests": None, "keepalive": True, "tracking": False}
+    for name, value in options.items():
+        if name in LOAD_LIMITS:
+            if value is None or not value <= LOAD_LIMITS[name]:
+                return name
+        elif name not in _HARMLESS_LOAD_OPTIONS and (name, value) not in defaults.items():
+            return name
+    return None

@@ -1,0 +1,66 @@
+"""The roles of a lab's nodes at one moment, and the events between two such moments."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+
+from redislab.attached.directory import Node
+
+
+@dataclass(frozen=True, slots=True)
+class Member:
+    """A node as it, or its peers, describe it.
+
+    Attributes:
+        role: "master", "replica" or "sentinel"; empty while it does not answer.
+        follows: A replica's master: the node, or its address if it is not in the lab.
+        trouble: "", "silent", or what its peers say: "fail?", "fail", "s_down", "o_down".
+        slots: How many slots of a cluster it serves.
+    """
+
+    role: str = ""
+    follows: Node | str | None = None
+    trouble: str = ""
+    slots: int = 0
+
+
+Topology = Mapping[Node, Member]
+"""All nodes that belong together, masters first."""
+
+
+def changes(before: Topology, now: Topology) -> list[tuple[Node, str, str]]:
+    """List what has happened: the node, the kind of event, and its detail."""
+    events = []
+    for node, each in now.items():
+        old = before.get(node)
+        if old is None:
+            events.append((node, "joined", f"{each.role}, {node.endpoint}"))
+            continue
+        if each.trouble != old.trouble:
+            events.append((node, each.trouble or "back", ""))
+        if each.role == "master" and old.follows is not None:
+            events.append((node, "promoted", f"in place of {_address(old.follows)}"))
+        elif old.role == "master" and each.follows is not None:
+            events.append((node, "demoted", f"follows {_address(each.follows)}"))
+        elif each.follows != old.follows and each.follows is not None:
+            events.append((node, "follows", _address(each.follows)))
+        if each.slots != old.slots:
+            events.append((node, "slots", f"{old.slots:,} -> {each.slots:,}"))
+    return events + [(node, "left", "") for node in before if node not in now]
+
+
+def with_memory(before: Topology, now: Topology) -> Topology:
+    """Let nodes that are silent or no longer listed keep their last role."""
+    members = dict(now)
+    for node, old in before.items():
+        each = members.get(node)
+        if each is None:
+            members[node] = replace(old, trouble=old.trouble or "silent")
+        elif not each.role:
+            members[node] = replace(old, trouble=each.trouble)
+    return members
+
+
+def _address(master: Node | str) -> str:
+    return master if isinstance(master, str) else str(master.endpoint)
