@@ -1,5 +1,7 @@
 """Addresses are read as people write them, and no password comes out again."""
 
+import ssl
+
 import pytest
 
 from redislab.attached.addresses import read_addresses
@@ -26,23 +28,15 @@ def test_addresses(told, found):
 
 def test_what_opens_the_door():
     _, access = read("rediss://ops:p%40ss%2Fw%3Ard@a:1,b:2/3", ssl_ca_certs="ca.crt")
-    assert access.options == {
-        "username": "ops",
-        "password": "p@ss/w:rd",
-        "db": 3,
-        "ssl": True,
-        "ssl_ca_certs": "ca.crt",
-    }
-    assert access.settings["tls"].cacert == "ca.crt"
-    assert not access.settings["tls"].insecure
-    assert read("rediss://a", ssl_cert_reqs="none")[1].settings["tls"].insecure
+    assert (access.username, access.password, access.db) == ("ops", "p@ss/w:rd", 3)
+    assert (access.tls.cacert, access.tls.insecure) == ("ca.crt", False)
     assert read("redis://:old@a", password="new")[1].password == "new"
 
 
 @pytest.mark.parametrize(
     ("told", "said"),
     [
-        (["redis://:s3cret@a:port"], "cannot read the address of a:port"),
+        (["redis://:s3cret@a:port"], "a host or its port is malformed"),
         (["http://:s3cret@a"], "begins with redis:// or rediss://, not with http://"),
         (["redis://:s3cret@a", "redis://:other@b"], "the same user, password"),
         ([], "attach to what"),
@@ -64,3 +58,29 @@ def test_options_of_tls_are_checked():
 def test_nothing_that_is_shown_has_the_password():
     _, access = read("rediss://ops:s3cret@a", ssl_password="s3cret")
     assert "s3cret" not in repr(access)
+
+
+@pytest.mark.parametrize(
+    ("text", "password"),
+    [
+        ("redis://:ab/c+d=@a", "ab/c+d="),
+        ("redis://ops:p@ss#,x@a", "p@ss#,x"),
+        ("redis://a?password=p@ss/x&socket_timeout=5", "p@ss/x"),
+    ],
+)
+def test_unescaped_passwords_that_have_one_reading(text, password):
+    found, access = read(text)
+    assert (found, access.password) == ([("a", 6379)], password)
+
+
+@pytest.mark.parametrize(
+    ("value", "insecure"),
+    [
+        *((each, False) for each in (ssl.CERT_REQUIRED, ssl.CERT_OPTIONAL, "CERT_REQUIRED", 2)),
+        *((each, True) for each in (ssl.CERT_NONE, "none", None)),
+    ],
+)
+def test_only_none_turns_verification_off(value, insecure):
+    assert read("rediss://a", ssl_cert_reqs=value)[1].tls.insecure is insecure
+    with pytest.raises(ValueError, match="ssl_cert_reqs is"):
+        read("rediss://a?ssl_cert_reqs=yes")

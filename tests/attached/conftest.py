@@ -1,0 +1,155 @@
+"""Deployments that the tests share, and a resolver that never asks outside this machine."""
+
+import re
+import shutil
+import socket
+from contextlib import ExitStack, closing
+from types import SimpleNamespace
+
+import pytest
+
+from tests.attached.servers import (
+    PASSWORD,
+    SENTINEL_PASSWORD,
+    Forwarder,
+    Server,
+    until_online,
+)
+from tests.patience import until
+
+HOSTS = {
+    "localhost": ["::1", "127.0.0.1"],
+    "node.test": ["127.0.0.1"],
+    "other.test": ["127.0.0.1"],
+}
+
+
+@pytest.fixture(autouse=True)
+def lookups(monkeypatch):
+    """The names that were looked up. Only those in `HOSTS` exist."""
+    names, real = [], socket.getaddrinfo
+
+    def resolve(host, port, *args, **options):
+        is_loopback = re.fullmatch(r"127(\.\d+){3}|::1", str(host))
+        if is_loopback or options.get("flags", 0) & socket.AI_NUMERICHOST:
+            return real(host, port, *args, **options)
+        names.append(host)
+        if host not in HOSTS:
+            raise socket.gaierror(socket.EAI_NONAME, "Name or service not known")
+        return [row for each in HOSTS[host] for row in real(each, port, *args, **options)]
+
+    monkeypatch.setattr(socket, "getaddrinfo", resolve)
+    return names
+
+
+def starter(stack, directory):
+    if not shutil.which("redis-server"):
+        pytest.skip("no redis-server here")
+    return lambda *lines, **more: stack.enter_context(closing(Server(directory, *lines, **more)))
+
+
+@pytest.fixture
+def start(tmp_path):
+    """Start a server for one test."""
+    with ExitStack() as stack:
+        yield starter(stack, tmp_path)
+
+
+@pytest.fixture
+def forward():
+    with ExitStack() as stack:
+        yield lambda *args: stack.enter_context(closing(Forwarder(*args)))
+
+
+@pytest.fixture(scope="package")
+def start_shared(tmp_path_factory):
+    with ExitStack() as stack:
+        yield starter(stack, tmp_path_factory.mktemp("servers"))
+
+
+@pytest.fixture(scope="package")
+def single(start_shared):
+    server = start_shared()
+    return SimpleNamespace(servers=[server], entry=server, options={})
+
+
+@pytest.fixture
+def stranger(single):
+    """An unrelated master with the same password, which must stay empty."""
+    single.entry.admin.flushall()
+    yield single.entry
+    assert not single.entry.admin.info("keyspace")
+
+
+@pytest.fixture(scope="package")
+def replicated(start_shared):
+    """A master and a replica, which know each other by host name."""
+    master = start_shared()
+    replica = start_shared(f"replicaof localhost {master.port}", "replica-announce-ip localhost")
+    until_online(master, 1)
+    return SimpleNamespace(servers=[master, replica], entry=replica, options={})
+
+
+@pytest.fixture(scope="package")
+def watched(start_shared, replicated):
+    """The same behind two Sentinels that announce host names and watch a second master."""
+    second = start_shared()
+    lines = ["sentinel resolve-hostnames yes", "sentinel announce-hostnames yes"]
+    lines += ["sentinel announce-ip localhost", f"sentinel sentinel-pass {SENTINEL_PASSWORD}"]
+    for name, master in (("shop", replicated.servers[0]), ("shop2", second)):
+        lines += [f"sentinel monitor {name} localhost {master.port} 2"]
+        lines += [f"sentinel auth-pass {name} {PASSWORD}"]
+    sentinels = [start_shared(*lines, sentinel=True, password=SENTINEL_PASSWORD) for _ in range(2)]
+
+    def knows_all(sentinel):
+        rows = sentinel.admin.sentinel_slaves("shop") + sentinel.admin.sentinel_sentinels("shop")
+        return len(rows) == 2 and all(row["runid"] for row in rows)
+
+    until(lambda: all(map(knows_all, sentinels)), "the Sentinels do not find each other")
+    options = {"service": "shop", "sentinel_password": SENTINEL_PASSWORD}
+    return SimpleNamespace(
+        servers=replicated.servers, sentinels=sentinels, entry=sentinels[0], options=options
+    )
+
+
+@pytest.fixture(scope="package")
+def cluster(start_shared):
+    """Two masters."""
+    nodes = [start_shared("cluster-enabled yes", "cluster-node-timeout 4000") for _ in range(2)]
+    for place, node in enumerate(nodes):
+        node.send("CLUSTER", "SET-CONFIG-EPOCH", place + 1)
+        node.send("CLUSTER", "ADDSLOTSRANGE", 8192 * place, 8192 * place + 8191)
+    nodes[0].send("CLUSTER", "MEET", "127.0.0.1", nodes[1].port)
+    until(lambda: all("state:ok" in it.send("CLUSTER", "INFO") for it in nodes), "no cluster")
+    return SimpleNamespace(servers=nodes, entry=nodes[0], options={})
+
+
+@pytest.fixture(params=["single", "replicated", "watched", "cluster"])
+def deployment(request):
+    found = request.getfixturevalue(request.param)
+    everyone = [*found.servers, *getattr(found, "sentinels", ())]
+    return SimpleNamespace(**vars(found), kind=request.param, everyone=everyone)
+
+
+@pytest.fixture
+def configure():
+    """Change a setting of a shared server for one test."""
+    with ExitStack() as stack:
+
+        def change(server, name, value):
+            stack.callback(server.admin.config_set, name, server.admin.config_get(name)[name])
+            server.admin.config_set(name, value)
+
+        yield change
+
+
+@pytest.fixture
+def add_user():
+    """Give shared servers the user "eye" with some rights, for one test."""
+    with ExitStack() as stack:
+
+        def add(server, *rights):
+            stack.callback(server.send, "ACL", "DELUSER", "eye")
+            server.send("ACL", "SETUSER", "eye", "on", f">{PASSWORD}", *rights)
+
+        yield add

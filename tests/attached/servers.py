@@ -1,0 +1,151 @@
+"""Real servers on loopback, and a forwarder that stands in for tunnels and proxies."""
+
+import socket
+import subprocess
+from contextlib import suppress
+from threading import Thread
+
+import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
+
+from redislab.worlds.ports import free_port
+from tests.patience import until
+
+PASSWORD = "s3cret-Zq"
+SENTINEL_PASSWORD = "guard-Xw"
+
+
+class Server:
+    """A redis-server process. `admin` is a client with all rights."""
+
+    def __init__(self, directory, *lines, password=PASSWORD, port=None, sentinel=False):
+        self.port = port or free_port(with_bus=True)
+        self.password = password
+        self.directory = directory / str(self.port)
+        self.directory.mkdir(exist_ok=True)
+        config = [f"port {self.port}", "bind 127.0.0.1 -::1", "logfile log"]
+        if password:
+            config.append(f"requirepass {password}")
+        if not sentinel:
+            config += ['save ""', "repl-diskless-sync-delay 0", f"masterauth {PASSWORD}"]
+        (self.directory / "conf").write_text("\n".join([*config, *lines, ""]))
+        command = ["redis-server", "conf", *(["--sentinel"] if sentinel else [])]
+        self.process = subprocess.Popen(command, cwd=self.directory)
+        self.admin = self.client()
+        try:
+            until(self._answers, f"the server at port {self.port} does not start")
+        except BaseException:
+            self.close()
+            raise
+
+    def client(self, **options):
+        return redis.Redis(
+            "127.0.0.1",
+            self.port,
+            password=self.password,
+            protocol=2,
+            decode_responses=True,
+            retry=Retry(NoBackoff(), 0),
+            **options,
+        )
+
+    def send(self, *words):
+        return self.admin.execute_command(*words)
+
+    @property
+    def url(self):
+        return url(self.port)
+
+    def calls(self):
+        """How often each command has run or was rejected, by its name in INFO commandstats."""
+        return {
+            name.removeprefix("cmdstat_"): row["calls"] + row.get("rejected_calls", 0)
+            for name, row in self.admin.info("commandstats").items()
+        }
+
+    def connections(self):
+        return self.admin.info("stats")["total_connections_received"]
+
+    def close(self):
+        self.admin.close()
+        self.process.kill()
+        self.process.wait()
+
+    def _answers(self):
+        with suppress(redis.ConnectionError):
+            return self.admin.ping()
+        return False
+
+
+def url(port, path="", *, host="127.0.0.1", login=f":{PASSWORD}"):
+    return f"redis://{login}@{host}:{port}{path}"
+
+
+def until_linked(*replicas):
+    for replica in replicas:
+        until(lambda it=replica: it.admin.info()["master_link_status"] == "up", "no link")
+
+
+def until_online(master, count):
+    until(lambda: str(master.admin.info("replication")).count("online") == count, "not online")
+
+
+class Forwarder:
+    """Passes connections on to a local port, and lets a function rewrite what clients send."""
+
+    def __init__(self, target, rewrite=bytes):
+        self.target, self._rewrite = target, rewrite
+        self._listener = socket.create_server(("127.0.0.1", free_port()))
+        self.port = self._listener.getsockname()[1]
+        self._sockets = []
+        self._threads = [Thread(target=self._accept, daemon=True)]
+        self._threads[0].start()
+
+    def close(self):
+        _shut(self._listener)
+        self._threads[0].join()
+        for each in self._sockets:
+            _shut(each)
+        for thread in self._threads:
+            thread.join()
+        for each in [self._listener, *self._sockets]:
+            each.close()
+
+    def _accept(self):
+        with suppress(OSError):
+            while True:
+                near = self._listener.accept()[0]
+                far = socket.create_connection(("127.0.0.1", self.target))
+                self._sockets += [near, far]
+                for way in ((near, far, self._rewrite), (far, near, bytes)):
+                    self._threads.append(Thread(target=_pump, args=way, daemon=True))
+                    self._threads[-1].start()
+
+
+def _pump(source, target, rewrite):
+    with suppress(OSError):
+        while data := source.recv(65536):
+            target.sendall(rewrite(data))
+    _shut(target)
+
+
+def _shut(sock):
+    with suppress(OSError):
+        sock.shutdown(socket.SHUT_RDWR)
+
+
+def write_some(lab, count=12):
+    """Run a writer until it has that many results; returns it, stopped."""
+    writer = lab.writer(rate=300)
+    until(lambda: len(writer.writes) > count, "the writer is stuck")
+    writer.stop()
+    return writer
+
+
+def chain_of(error):
+    """Everything that an exception and its causes show, including suppressed ones."""
+    if error is None:
+        return ""
+    own = f"{error} {error!r} {error.args}"
+    return own + chain_of(error.__cause__) + chain_of(error.__context__)

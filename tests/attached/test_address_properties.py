@@ -1,0 +1,128 @@
+"""Properties of the address parser: round trips, its own errors only, and no leaked password."""
+
+from urllib.parse import quote
+
+import pytest
+from hypothesis import HealthCheck, example, given, settings
+from hypothesis import strategies as st
+
+from redislab import attach
+from redislab.attached.addresses import TLS_OPTIONS, AddressError, read_addresses, written
+from tests.attached.servers import chain_of, url
+
+MARK = "zq7"
+"""Stands between all special characters of a password, so that any piece of it is recognized."""
+
+ODD = [*"/?#@:,;&=%+ []\\'\"\n\té", "://", "%40", "password=", "db=", ",ssl=True"]
+passwords = st.builds(
+    lambda start, odd, end: start + "".join(f"{MARK}{each}" for each in odd) + MARK + end,
+    st.sampled_from(["", "", "12/", "6379,", "/", "@", "?"]),
+    st.lists(st.sampled_from(ODD), max_size=4),
+    st.sampled_from(["", "=", "==", "/", ":1"]),
+)
+hosts = st.from_regex(r"[a-z][a-z0-9.-]{0,9}", fullmatch=True) | st.ip_addresses().map(str)
+addresses = st.lists(st.tuples(hosts, st.integers(1, 65535)), min_size=1, max_size=3, unique=True)
+words = st.none() | st.text(st.characters(codec="utf-8"), min_size=1)
+
+# Ways to write a password into an address, right and wrong. Port 1 is never connected to, because
+# the test's resolver does not know the host.
+FORMS = [
+    "redis://:{}@nowhere.test:1",
+    "rediss://ops:{}@nowhere.test:1/2",
+    ":{}@nowhere.test",
+    "redis://:{}@nowhere.test:port",
+    "redis://:{}@nowhere.test:99999",
+    "redis://:{}@[nowhere.test",
+    "redis://:{}@nowhere.test/x",
+    "http://:{}@nowhere.test",
+    "redis:/:{}@nowhere.test",
+    "redis://:{0}@nowhere.test,redis://:{0}@nowhere.test:2",
+    "redis://nowhere.test?password={}",
+    "redis://nowhere.test:port?password={}",
+    "redis://nowhere.test?password={}&db=x",
+    "redis://nowhere.test?pasword={}",
+    "redis://nowhere.test&password={}",
+    "redis://nowhere.test:1/0&password={}",
+    "nowhere.test:6380,password={},ssl=True,abortConnect=False",
+    "nowhere.test,password={}",
+    "nowhere.test:6380;Password={}",
+    "password={},nowhere.test:6380",
+    "nowhere.test:6380 -a {}",
+]
+
+
+@given(addresses, words, words, st.integers(0, 99), st.booleans(), st.booleans())
+def test_round_trip(wanted, user, password, db, secure, in_query):
+    name, secret = (quote(each or "", safe="") for each in (user, password))
+    place = f"{','.join(map(written, wanted))}/{db}"
+    rest = f"{place}?username={name}&password={secret}" if in_query else f"{name}:{secret}@{place}"
+    found, access = read_addresses([f"redis{'s' * secure}://{rest}"], {})
+    assert found == wanted
+    assert (access.username, access.password, access.db) == (user, password, db)
+    assert (access.tls is not None) == secure
+
+
+pieces = st.sampled_from([*ODD, *TLS_OPTIONS, "redis://", "rediss://", "a", "1", "::1", "\ud800"])
+
+
+@settings(max_examples=400)
+@given(st.text() | st.lists(pieces, max_size=10).map("".join))
+@example("a:" + "9" * 5000)
+@example("a/" + "9" * 5000)
+@example("rediss://a?ssl_min_version=x")
+@example("redis://:\ud800@a")
+def test_any_text_gives_addresses_or_an_address_error(text):
+    try:
+        found, _ = read_addresses([text], {})
+    except AddressError:
+        return
+    assert read_addresses(map(written, found), {})[0] == found
+
+
+@settings(max_examples=80)
+@given(passwords)
+def test_the_parser_never_shows_a_password_or_takes_it_for_a_host(password):
+    for form in FORMS:
+        try:
+            shown = repr(read_addresses([form.format(password)], {}))
+        except AddressError as error:
+            shown = chain_of(error)
+        assert MARK not in shown, form
+
+
+shared = settings(max_examples=15, suppress_health_check=list(HealthCheck))
+
+
+@shared
+@given(password=passwords)
+def test_attach_never_looks_a_password_up(lookups, password):
+    for form in FORMS:
+        with pytest.raises((AddressError, ConnectionError)) as caught:
+            attach(form.format(password))
+        assert MARK not in chain_of(caught.value)
+    assert set(lookups) == {"nowhere.test"}
+
+
+@pytest.mark.redis
+@pytest.mark.xdist_group("attached")
+@shared
+@given(password=passwords)
+def test_a_working_or_wrong_password_is_never_shown(single, add_user, password):
+    server = single.entry
+    add_user(server, "~*", "+@all", "resetpass", f">{password}")
+    login = f"eye:{quote(password, safe='')}"
+    with attach(url(server.port, login=login)) as lab:
+        shown = [repr(lab), repr(lab.client()), repr(lab.async_client()), str(lab.events)]
+        shown += [lab.view().recording.to_json(), str(lab.snapshot().to_dict()), lab.cli("PING")]
+    with pytest.raises(ConnectionError, match="does not accept") as caught:
+        attach(url(server.port, login=f"{login}x"))
+    assert MARK not in "".join(shown) + chain_of(caught.value)
+
+
+@pytest.mark.redis
+@pytest.mark.parametrize("password", [MARK, MARK * 60], ids=["short", "cut off by Redis"])
+def test_a_server_that_quotes_an_unknown_auth_command(start, password):
+    server = start('rename-command AUTH ""', password=None)
+    with pytest.raises(ConnectionError, match="unknown command") as caught:
+        attach(server.url, password=password)
+    assert MARK not in chain_of(caught.value)

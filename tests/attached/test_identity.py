@@ -1,0 +1,293 @@
+"""Servers are recognized by their IDs, whatever addresses they announce."""
+
+import pytest
+import redis
+
+from redislab import attach
+from redislab.worlds.ports import free_port
+from tests.attached.servers import (
+    PASSWORD,
+    SENTINEL_PASSWORD,
+    until_linked,
+    until_online,
+    url,
+    write_some,
+)
+from tests.patience import until
+
+pytestmark = [pytest.mark.redis, pytest.mark.xdist_group("attached")]
+
+
+def ports(lab):
+    return [each.port for each in lab.nodes.values()]
+
+
+def assert_writes_work(lab):
+    writer = write_some(lab)
+    assert writer.failed == []
+    assert writer.missing() == []
+    assert {write.node for write in writer.acknowledged} <= set(lab.nodes)
+    return writer
+
+
+# -- a master and its replicas ---------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("entry", [0, 1], ids=["master", "replica"])
+def test_a_replica_that_announces_a_strangers_address(start, forward, stranger, entry):
+    master = start()
+    replica = start(f"replicaof 127.0.0.1 {master.port}", f"replica-announce-port {stranger.port}")
+    until_online(master, 1)
+    tunnel = forward([master, replica][entry].port)
+    with attach(url(tunnel.port)) as lab:
+        assert ports(lab) == ([tunnel.port] if entry == 0 else [master.port, tunnel.port])
+        assert_writes_work(lab)
+        assert master.admin.dbsize() > 0
+        if entry == 0:
+            assert "unrelated server" in lab.unreachable[f"127.0.0.1:{stranger.port}"]
+            assert f"unreachable: 127.0.0.1:{stranger.port}" in repr(lab)
+            assert "unrelated server" in str(lab.events)
+
+
+def test_a_replica_whose_masters_address_leads_to_a_stranger(start, forward, stranger):
+    master = start()
+    mapped = forward(master.port)
+    replica = start(f"replicaof 127.0.0.1 {mapped.port}")
+    until_linked(replica)
+    mapped.target = stranger.port  # the replica keeps its connection, and new ones go elsewhere
+    with attach(replica.url) as lab:
+        assert ports(lab) == [replica.port]
+        for call in (lab.writer, lab.client):
+            with pytest.raises(LookupError, match=f"{mapped.port} leads to an unrelated server"):
+                call()
+    before = stranger.connections()
+    with attach(replica.url, master.url) as lab:
+        assert ports(lab) == [master.port, replica.port]
+        assert lab.snapshot().follower("redis-2").master == "redis-1"
+        assert_writes_work(lab)
+    assert stranger.connections() == before
+
+
+def test_a_former_replica_is_a_stranger(start):
+    master = start()
+    former = start(f"replicaof 127.0.0.1 {master.port}")
+    until_linked(former)
+    former.send("REPLICAOF", "NO", "ONE")
+    replica = start(f"replicaof 127.0.0.1 {master.port}", f"replica-announce-port {former.port}")
+    until_linked(replica)
+    until_online(master, 1)
+    with attach(master.url) as lab:
+        assert ports(lab) == [master.port]
+
+
+def test_a_stranger_that_takes_over_an_announced_address_is_dropped(start):
+    master = start()
+    replica = start(f"replicaof 127.0.0.1 {master.port}")
+    until_linked(replica)
+    with attach(replica.url) as lab:
+        master.close()
+        other = start("masterauth other", port=master.port, password=None)
+        other.send("ACL", "SETUSER", "default", "-psync", "-sync")
+        until(lambda: lab.unreachable, "the stranger is not noticed")
+        with pytest.raises(LookupError, match="unrelated"):
+            lab.writer()
+        with pytest.raises(redis.ConnectionError, match="unrelated"):
+            lab.client("redis-1").set("a", 1)
+        assert "unrelated" in lab.cli("SET a 1", "redis-1")
+        assert other.admin.dbsize() == 0
+
+
+def test_a_chain_is_found_from_its_end(start):
+    servers = [start()]
+    for _ in range(2):
+        servers.append(start(f"replicaof 127.0.0.1 {servers[-1].port}"))
+        until_online(servers[-2], 1)
+    with attach(servers[-1].url) as lab:
+        port_of = {name: each.port for name, each in lab.nodes.items()}
+        links = {port_of[it.name]: port_of[it.master] for it in lab.snapshot().followers}
+        assert links == {servers[2].port: servers[1].port, servers[1].port: servers[0].port}
+
+
+def test_given_addresses_win_over_announced_ones(deployment, forward):
+    tunnels = [forward(each.port) for each in deployment.everyone]
+    with attach(*(url(each.port) for each in tunnels), **deployment.options, follow=False) as lab:
+        assert sorted(ports(lab)) == sorted(each.port for each in tunnels)
+        assert lab.unreachable == {}
+        assert_writes_work(lab)
+        assert lab.client().set(f"{lab.keys_prefix}x", 1, ex=60)
+    with attach(*(url(each.port) for each in tunnels), **deployment.options) as lab:
+        assert sorted(ports(lab)) == sorted(each.port for each in tunnels)
+
+
+def test_without_follow_announced_servers_get_no_connection(deployment):
+    others = [each for each in deployment.everyone if each is not deployment.entry]
+    before = [each.connections() for each in others]
+    with attach(deployment.entry.url, **deployment.options, follow=False) as lab:
+        lab.view()
+        assert len(lab.unreachable) == len(others)
+        assert all("follow=False" in reason for reason in lab.unreachable.values())
+        if deployment.kind in {"watched", "cluster"}:
+            assert (
+                "follow=False"
+                in write_some(lab, 1 if deployment.kind == "watched" else 40).failed[0].error
+            )
+    assert [each.connections() for each in others] == before
+
+
+def test_each_server_counts_once_under_several_names(deployment):
+    port = deployment.entry.port
+    names = [url(port, host=host) for host in ("localhost", "127.0.0.1", "node.test")]
+    with attach(*names, **deployment.options) as lab:
+        assert sorted(ports(lab)) == sorted(each.port for each in deployment.everyone)
+        assert lab.unreachable == {}
+        assert_writes_work(lab)
+        needs = lab.needs(0.01)
+        masters = [it for it in deployment.servers if it.admin.info()["role"] == "master"]
+        keys = sum(it["keys"] for each in masters for it in each.admin.info("keyspace").values())
+        assert needs["data_gb"] * 1e9 / needs["value_bytes"] == pytest.approx(keys, rel=0.05)
+        if deployment.kind == "replicated":
+            assert lab.snapshot().follower("redis-2").master == "redis-1"
+        if deployment.kind == "watched":
+            assert lab.snapshot().settled
+
+
+def test_a_name_works_if_the_server_listens_on_only_one_of_its_addresses(start):
+    with attach(url(start("bind 127.0.0.1").port, host="localhost")) as lab:
+        assert (len(lab.nodes), lab.unreachable) == (1, {})
+
+
+def test_every_connection_uses_pythons_resolver(single):
+    """Only the patched resolver knows this name, so the leak tests see every lookup."""
+
+    async def ping(client):
+        return await client.ping()
+
+    with attach(url(single.entry.port, host="node.test")) as lab:
+        assert lab.client().ping()
+        assert lab.run(ping(lab.async_client()))
+        assert lab.cli("PING") == "PONG"
+
+
+# -- Sentinels -------------------------------------------------------------------------------------
+
+
+def test_a_sentinel_that_names_a_strangers_address(start, forward, stranger):
+    master = start()
+    mapped = forward(master.port)
+    lines = f"sentinel monitor a 127.0.0.1 {mapped.port} 1", f"sentinel auth-pass a {PASSWORD}"
+    sentinel = start(*lines, sentinel=True, password=None)
+    until(lambda: sentinel.admin.sentinel_master("a")["runid"], "no run ID")
+    mapped.target = stranger.port
+    with attach(sentinel.url) as lab:
+        assert "unrelated server" in write_some(lab, 1).failed[0].error
+        with pytest.raises(redis.ConnectionError, match="unrelated server"):
+            lab.measure("SET")
+    with attach(sentinel.url, master.url) as lab:
+        assert lab.master.port == master.port
+        assert_writes_work(lab)
+
+
+def test_a_database_is_selected_on_servers_and_not_on_sentinels(watched):
+    with attach(url(watched.entry.port, "/2"), **watched.options) as lab:
+        key = assert_writes_work(lab).acknowledged[0].key
+        assert lab.snapshot().settled
+        assert lab.cli(f"GET {key}") == '"0"'
+        assert lab.cli("PING", "sentinel-1") == "PONG"
+        with watched.servers[0].client(db=2) as client:
+            assert client.get(key) == "0"
+    with pytest.raises(ValueError, match="no such database"):
+        attach(url(watched.entry.port, "/99"), **watched.options)
+
+
+def test_events_of_other_masters_are_left_out(watched):
+    sentinel = watched.entry
+    with pytest.raises(LookupError, match="several masters"):
+        attach(url(sentinel.port), sentinel_password=SENTINEL_PASSWORD)
+    with attach(sentinel.url, **watched.options) as lab:
+
+        def publish():
+            for name in ("shop2", "shop"):
+                sentinel.send("SENTINEL", "SET", name, "parallel-syncs", 1)
+            return lab.told()
+
+        until(lambda: len(publish()) > 1, "no event arrives")
+        assert {event.detail.split()[1] for event in lab.told()} == {"shop"}
+
+
+# -- clusters --------------------------------------------------------------------------------------
+
+
+def announce(cluster, configure, node, name, value):
+    configure(node, name, value)
+    until(lambda: all(str(value) in it.send("CLUSTER", "NODES") for it in cluster.servers), name)
+
+
+@pytest.mark.parametrize(
+    ("endpoint", "host"),
+    [("hostname", "node.test"), ("hostname", "localhost"), ("unknown-endpoint", "node.test")],
+)
+def test_a_cluster_with_host_name_endpoints(cluster, configure, endpoint, host):
+    for node in cluster.servers:
+        configure(node, "cluster-preferred-endpoint-type", endpoint)
+        configure(node, "cluster-announce-hostname", host)
+    until(lambda: all(it.send("CLUSTER", "NODES").count(host) == 2 for it in cluster.servers), host)
+    with attach(cluster.entry.url) as lab:
+        assert len(lab.nodes) == 2
+        assert {write.node for write in assert_writes_work(lab).acknowledged} == set(lab.nodes)
+        assert lab.snapshot().settled
+        if endpoint == "hostname":  # redis-py cannot read a slot map without hosts
+            assert all(lab.client().set(f"{lab.keys_prefix}{n}", 1, ex=60) for n in range(4))
+
+
+@pytest.mark.parametrize("there", ["nothing", "a stranger"])
+def test_a_cluster_behind_mapped_ports(cluster, configure, stranger, there):
+    first, second = cluster.servers
+    port = free_port() if there == "nothing" else stranger.port
+    announce(cluster, configure, second, "cluster-announce-port", port)
+    with attach(first.url) as lab:
+        assert list(lab.unreachable) == [f"127.0.0.1:{port}"]
+        writer = write_some(lab, 40)
+        assert writer.acknowledged
+        assert {f"127.0.0.1:{port}" in write.error for write in writer.failed} == {True}
+        with pytest.warns(UserWarning, match=f"leave out 127.0.0.1:{port}"):
+            lab.needs(0.01)
+    with attach(first.url, second.url) as lab:
+        assert lab.unreachable == {}
+        assert_writes_work(lab)
+    configure(second, "cluster-announce-port", second.port)
+    until(lambda: f":{second.port}@" in first.send("CLUSTER", "NODES"), "the port is not restored")
+
+
+# -- managed services ------------------------------------------------------------------------------
+
+
+@pytest.mark.parametrize("sections", [["server", "memory", "keyspace"], ["memory", "keyspace"]])
+def test_info_without_replication(start, forward, sections):
+    words = "".join(f"${len(it)}\r\n{it}\r\n" for it in ["INFO", *sections])
+    reduced = f"*{len(sections) + 1}\r\n{words}".encode()
+    proxy = forward(start().port, lambda data: reduced if b"\nINFO\r" in data else data)
+    with attach(url(proxy.port, host="localhost")) as lab:
+        assert_writes_work(lab)
+        assert lab.view().recording.frames[-1].state["up"]
+        assert lab.needs(0.01)["data_gb"] > 0
+
+
+@pytest.mark.parametrize("forbidden", ["-cluster", "-cluster|info"])
+def test_cluster_commands_are_forbidden(cluster, add_user, forbidden):
+    for node in cluster.servers:
+        add_user(node, "~*", "+@all", forbidden)
+    with attach(cluster.entry.url, username="eye") as lab:
+        assert len(lab.nodes) == (1 if forbidden == "-cluster" else 2)
+        assert_writes_work(lab)
+        assert lab.view().recording.frames
+        assert forbidden == "-cluster" or lab.snapshot().ok
+
+
+def test_a_server_without_hello(start):
+    with attach(start('rename-command HELLO ""').url) as lab:
+        assert_writes_work(lab)
+        assert lab.client().ping()
+        with pytest.raises(redis.ResponseError, match="unknown command") as caught:
+            lab.client(protocol=3).ping()
+        assert PASSWORD not in str(caught.value)
+        assert caught.value.__context__ is None
