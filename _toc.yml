@@ -38,6 +38,7 @@ parts:
     chapters:
       - file: book/how-to-run
       - file: book/deploy-the-stack
+      - file: book/your-own-servers
   - caption: Practice and teach
     chapters:
       - file: book/exercise-sheets
