@@ -57,6 +57,9 @@ class Failure:
 class Checks:
     """What was seen so far, and what was wrong with it.
 
+    Args:
+        failures, notes: lists to add to, which the checks of several masters can share.
+
     Attributes:
         failures: what was wrong.
         notes: where a known flaw has shown.
@@ -65,9 +68,11 @@ class Checks:
         tilts: how often a Sentinel has lost its trust in its clock.
     """
 
-    def __init__(self) -> None:
-        self.failures: list[Failure] = []
-        self.notes: list[Failure] = []
+    def __init__(
+        self, failures: list[Failure] | None = None, notes: list[Failure] | None = None
+    ) -> None:
+        self.failures = [] if failures is None else failures
+        self.notes = [] if notes is None else notes
         self.leaders: dict[int, str] = {}
         self.switches = 0
         self.tilts = 0
@@ -94,7 +99,7 @@ class Checks:
             self._tried[name] = self._heard.get(name, 0)
         elif event.kind == "+vote-for-leader":
             leader, epoch = event.detail.split()
-            self._vote(line.time, name, leader, int(epoch))
+            self.vote(line.time, name, leader, int(epoch))
         elif event.kind == "+elected-leader":
             self._elect(line.time, name, self._tried.get(name, 0))
         elif event.kind == "+switch-master":
@@ -103,7 +108,8 @@ class Checks:
             self.tilts += 1
         return event.kind, event.detail
 
-    def _vote(self, time: float, voter: str, leader: str, epoch: int) -> None:
+    def vote(self, time: float, voter: str, leader: str, epoch: int) -> None:
+        """Record a vote, and check that it is the voter's only one in its epoch."""
         before = self._votes.setdefault((voter, epoch), leader)
         if before != leader:
             self._fail(time, f"{voter} votes for {leader} in epoch {epoch}, after {before}")

@@ -5,19 +5,20 @@
 - No two masters have the same epoch, and so a slot has one owner in an epoch.
 - A master has no key in a slot that it neither serves nor is given.
 
-Two exceptions follow from how Redis Cluster works. Whoever is given a slot takes a new epoch
+Three exceptions follow from how Redis Cluster works. Whoever is given a slot takes a new epoch
 without asking anybody (`clusterBumpConfigEpochWithoutConsensus` in `src/cluster.c` of Redis 7.0),
 and another node may get the same one. That is excused only if one of the two has taken it in this
 way, and noted if both name themselves the owner of a slot. And a replica that is elected keeps
 whatever keys it has: those of a slot that was on its way, or those of its former master, if it has
-just changed shards. That is noted, too.
+just changed shards. That is noted, too. Last, winning an epoch does not use up the winner's vote in
+it (only `clusterSendFailoverAuthIfNeeded` sets `lastVoteEpoch`), so it can complete the majority of
+a replica of another shard. A second winner is only noted if the first one has cast that vote.
 """
 
 from __future__ import annotations
 
 import re
 from collections.abc import Iterable
-from dataclasses import dataclass
 from itertools import combinations
 from typing import NamedTuple
 
@@ -51,25 +52,6 @@ class Sight(NamedTuple):
     slots: int
 
 
-@dataclass(frozen=True, slots=True)
-class Gain:
-    """A node serves slots that it has not served before.
-
-    Attributes:
-        time: since when, in seconds of the lab's clock.
-        name: which node.
-        slots: which ones, as a set of bits.
-        is_elected: it has taken its master's place.
-        keys: that it had then.
-    """
-
-    time: float
-    name: str
-    slots: int
-    is_elected: bool
-    keys: frozenset[str]
-
-
 def sight(name: str, cluster: Cluster) -> Sight:
     """What can be seen of a node's state."""
     myself = cluster.myself
@@ -101,6 +83,7 @@ class ClusterChecks:
         self._ended: dict[str, None] = {}
         self._elected: dict[str, int] = {}  # since the last look, and in which epoch
         self._unasked: set[tuple[str, int]] = set()  # who has taken which epoch without a vote
+        self._shared: set[int] = set()  # epochs whose winner has voted for a second one
         self._doubled: dict[tuple[int, str, str], None] = {}
         self._strays: dict[tuple[str, int], None] = {}
 
@@ -109,11 +92,16 @@ class ClusterChecks:
         if won := _WON.search(line.text):
             self._elected[name] = int(won[1])
             first = self.winners.setdefault(int(won[1]), name)
-            if first != name:
-                self._fail(line.time, f"{name} is elected in epoch {won[1]}, in which {first} was")
+            what = f"{name} is elected in epoch {won[1]}, in which {first} was"
+            if first != name and int(won[1]) in self._shared:
+                self.notes.append(Failure(line.time, f"{what}, with the vote of {first}"))
+            elif first != name:
+                self._fail(line.time, what)
         elif taken := _TAKEN.search(line.text):
             self._unasked.add((name, int(taken[1])))
         elif voted := _VOTED.search(line.text):
+            if self.winners.get(int(voted[2])) == name:
+                self._shared.add(int(voted[2]))
             first = self._votes.setdefault((name, int(voted[2])), voted[1])
             if first != voted[1]:
                 told = f"{name} votes for {voted[1]} in epoch {voted[2]}, after {first}"
@@ -165,7 +153,7 @@ class ClusterChecks:
             if epoch != other.config_epoch or key in self._doubled:
                 continue
             is_excused = not self._unasked.isdisjoint({(one.name, epoch), (other.name, epoch)})
-            if is_excused and not both:
+            if (is_excused or epoch in self._shared) and not both:
                 continue
             self._doubled[key] = None
             what = f"serve slot {lowest(both)} in" if both else "have"

@@ -15,19 +15,21 @@ from typing import Any, cast
 import redis
 
 from redislab.chaos.checks import Failure
-from redislab.chaos.clusterchecks import ClusterChecks, Gain, Sight, sight
+from redislab.chaos.clusterchecks import ClusterChecks, Sight, sight
+from redislab.chaos.clustermonitor import ClusterMonitor
+from redislab.chaos.monitor import Monitor
 from redislab.chaos.run import CONFIG, SETTLE_STEP_SECONDS, Run
 from redislab.chaos.schedule import REPL_TIMEOUT_S, Action, ClusterSetup
 from redislab.cluster.slots import key_slot, lowest, numbers
 from redislab.labs.arguments import WorldName
 from redislab.labs.cluster import KEYS_A_MOVE, ClusterLab
 from redislab.labs.clusterstate import ClusterSnapshot
-from redislab.labs.numbered import Write
-from redislab.labs.writer import Lost, Reason, Reign
+from redislab.labs.writer import Lost, Reign
 from redislab.wire.bus import SLOTS
-from redislab.worlds.base import LogLine
 
 _MOVE_TIMEOUT_MS = 5_000
+# Faults that take no time, and so can strike in the middle of a command.
+_AT_ONCE = frozenset({"cut", "delay", "heal", "kill", "power_off", "pause", "resume"})
 
 
 class ClusterRun(Run):
@@ -45,13 +47,12 @@ class ClusterRun(Run):
         self.checks = ClusterChecks()
         self.failures, self.notes = self.checks.failures, self.checks.notes
         self.refused = 0
-        self._gains: list[Gain] = []
+        self._elections: list[Reign] = []
         self._dirty: dict[str, tuple[int, int]] = {}
         self._replicas: set[str] = set()  # as they were seen last
         self._inherited: dict[str, int] = {}  # the slots in which each had keys when it was elected
-        self._disturbed = 0  # the slots whose move was held up or broken off
         self._doubted: dict[str, int] = {}  # each master's slots that it takes for unclaimed
-        self._given_up: list[tuple[float, str, int]] = []  # when, by whom, and which of those
+        self._given_up = 0  # those of them that it has yielded
         self.lab = ClusterLab(
             masters=setup.masters,
             replicas=setup.replicas,
@@ -61,6 +62,11 @@ class ClusterRun(Run):
             config=CONFIG,
             **options,
         )
+        if self._world == "sim":
+            self.lab.place.log_watchers.append(self.checks.line)
+
+    def _make_monitor(self) -> Monitor:
+        return ClusterMonitor(self.lab, self.failures)
 
     def _reading(self, host: str) -> tuple[Any, Callable[[str], Awaitable[Any]]]:
         client = self.lab.slot_client(at=host, decode_responses=True)
@@ -77,12 +83,9 @@ class ClusterRun(Run):
         return sum(event.kind == "elected" for event in self.lab.told())
 
     def _reigns(self) -> tuple[Reign, ...]:
-        return tuple(Reign(gain.time, gain.name) for gain in self._gains if gain.is_elected)
+        return tuple(self._elections)
 
     # -- each step -------------------------------------------------------------------------------
-
-    def _line(self, name: str, line: LogLine) -> None:
-        self.checks.line(name, line)
 
     def _look(self) -> None:
         """Read the nodes' own state, which costs no message; real nodes tell in the end only."""
@@ -91,10 +94,9 @@ class ClusterRun(Run):
         now = self.lab.now
         nodes = {name: node for name in self.lab.nodes if (node := self._node(name)) is not None}
         seen = {name: sight(name, node.cluster) for name, node in nodes.items()}
-        for each, slots in self.checks.look(now, seen.values()):
-            elected = each.name in self._replicas
-            self._gains.append(Gain(now, each.name, slots, elected, self._keys_of(each.name)))
-            if elected:
+        for each, _ in self.checks.look(now, seen.values()):
+            if each.name in self._replicas:
+                self._elections.append(Reign(now, each.name))
                 self._inherited[each.name] = _bits(nodes[each.name].key_slots.used())
         for name, node in nodes.items():
             self._follow_doubts(now, seen[name], node.cluster.unclaimed)
@@ -103,8 +105,6 @@ class ClusterRun(Run):
                 continue
             self._replicas.discard(name)
             cluster, state = node.cluster, (node.engine.dirty, seen[name].slots)
-            if cluster.importing or cluster.migrating:
-                self._disturbed |= _bits({*cluster.importing, *cluster.migrating})
             if self._dirty.get(name) != state:
                 self._dirty[name] = state
                 owners, keys = cluster.owners, node.engine.databases[0].values
@@ -123,7 +123,7 @@ class ClusterRun(Run):
         """
         gone = self._doubted.get(seen.name, 0) & ~seen.slots
         if gone and seen.is_master:
-            self._given_up.append((now, seen.name, gone))
+            self._given_up |= gone
             told = f"{seen.name} yields slot {lowest(gone)}, which it took for unclaimed"
             self.notes.append(Failure(now, told))
         self._doubted[seen.name] = unclaimed & seen.slots
@@ -146,15 +146,21 @@ class ClusterRun(Run):
 
     @contextmanager
     def _looking_on(self) -> Iterator[None]:
-        """Go on checking while a command waits, which a MIGRATE across a cut does for a minute."""
+        """Keep checking and injecting faults while a command waits, as a slow MIGRATE does."""
         waits = self._world == "sim"
 
         def look(loop: Any) -> None:
             if waits:
                 self._check()
+                while self._due and self._due[0].do in _AT_ONCE:
+                    if self._begun + self._due[0].at > loop.now:
+                        break
+                    self._act_next()
                 loop.schedule(loop.now + self._step, look, loop)
 
-        look(getattr(self.lab.place, "loop", None))
+        if waits:
+            world: Any = self.lab.place
+            world.loop.schedule(self.lab.now + self._step, look, world.loop)
         try:
             yield
         finally:
@@ -166,15 +172,16 @@ class ClusterRun(Run):
         own = next(each.self_sight for each in now.members if each.node.name == action.a)
         target = own.master or action.a if own is not None else action.a
         slots = [slot for slot in action.options["slots"] if now.owner(slot) not in {"", target}]
+        if isinstance(self._monitor, ClusterMonitor):
+            self._monitor.moved |= _bits(set(slots))
         if slots:
-            replace(action, a=target, options={"slots": slots}).apply(self.lab)
+            replace(action, a=target, options={**action.options, "slots": slots}).apply(self.lab)
 
     # -- the end ---------------------------------------------------------------------------------
 
     def _what_is_wrong(self, since: float) -> str:
         now = self.lab.snapshot()
-        given_up = [slot for _, _, slots in self._given_up for slot in numbers(slots)]
-        orphans = [slot for slot in given_up if not now.owner(slot)]
+        orphans = [slot for slot in numbers(self._given_up) if not now.owner(slot)]
         if (now.moving() or orphans) and _all_reach_all(now):
             try:
                 mend(self.lab, now, orphans)
@@ -207,38 +214,6 @@ class ClusterRun(Run):
             if each.reason == "unexplained" and self._world == "sim":
                 self._fail(str(each))
         return found
-
-    def _explain(self, write: Write) -> Lost:
-        """In which way a write was lost: who had its slot when, and who of them had the key."""
-        assert write.ended is not None, "it was acknowledged"
-        lost = Lost(write.key, write.ended, write.node, "unexplained")
-        bit = 1 << key_slot(write.key.encode())
-        owners = [gain for gain in self._gains if gain.slots & bit]
-        before = [gain for gain in owners if gain.time <= write.ended]
-        if before and before[-1].name != write.node:
-            successor = before[-1]
-            return replace(
-                lost, reason="split brain", successor=successor.name, since=successor.time
-            )
-        holder, since = write.node, lost.acknowledged
-        for gain in owners[len(before) :]:
-            if write.key in gain.keys:
-                holder, since = gain.name, gain.time
-            elif self._custody.dropped(holder, write.key, before=gain.time):
-                break
-            elif gain.is_elected and gain.name != holder:
-                reason: Reason = "asynchronous replication"
-                return replace(lost, reason=reason, successor=gain.name, since=gain.time)
-            else:
-                break
-        for moment, name, slots in self._given_up:
-            if name == holder and slots & bit and self._custody.went(name, write.key) == moment:
-                return replace(lost, reason="stale claim", since=moment)
-        # A key that has just come with its slot is as young on the disk as one just written.
-        found = self._lost_by_holder(replace(lost, acknowledged=since), holder, since)
-        if found.reason == "unexplained" and self._disturbed & bit:
-            return replace(lost, reason="moved slot")
-        return replace(found, acknowledged=lost.acknowledged)
 
     def _compare(self) -> None:
         """Nobody writes any more: every replica must have as many keys as its master."""

@@ -36,7 +36,16 @@ both ways or one way, slowed down, cut one after the other and healed in another
 wrong and jump. When the faults are over, all must be well within a time that is computed from the
 setup: one master that all Sentinels name, all other servers follow it, clients write again. In a
 cluster slots are moved meanwhile, and in the end each has one master. Each acknowledged write that
-is gone is named with the way in which it was lost.
+is gone is named with its cause. In `sim` only the record of that write's own copies can supply one:
+
+  asynchronous replication  its master was replaced by a replica that had not received it
+  split brain               the same, and the successor was a master already at the time
+  power failure             its master lost power before the next fsync
+  process crash             its master died before it could write the append-only file
+  moved slot                its slot was moved, and a failover left the key outside that move
+  stale claim               its master yielded a moved slot to an older claim, as Redis 7.0 can
+
+Any other loss is unexplained and fails the schedule, as does a key that any server drops.
 """
 
 _EXAMPLES = """\
@@ -57,7 +66,7 @@ clocks) is left out in the other worlds. The exit code is 1 if a schedule has fa
 """
 
 _FAILURES_SHOWN = 12
-_RUNS: dict[str, type[Run | StackRun]] = {
+RUNS: dict[str, type[Run | StackRun]] = {
     "sentinel": SentinelRun,
     "stack": StackRun,
     "cluster": ClusterRun,
@@ -176,7 +185,7 @@ def carry_out(schedule: Schedule, world: str = "sim", journal: Path | None = Non
     run: Run | StackRun | None = None
     began = time.perf_counter()
     try:
-        run = _RUNS[schedule.setup.lab](schedule, world, keep_journal=journal is not None)
+        run = RUNS[schedule.setup.lab](schedule, world, keep_journal=journal is not None)
         report = run.run()
     except ProgramMissingError:
         raise

@@ -1,32 +1,60 @@
-"""Which server has which key, from step to step in `sim`: no key may vanish without a cause.
+"""Track every copy of every key in `sim`, and record why each copy disappears.
 
-The end of a run cannot tell this. A key that a master drops by mistake is missing at the next
-failover, just like one that was not replicated in time. So each key is followed as it goes:
+The end of a run cannot tell this: a key that a master drops by mistake is missing after the next
+failover, just like one that was not replicated in time. So a copy may disappear only with evidence
+about that key, collected when it happens:
 
-- A master keeps its keys, except for those of a slot that it gives away or has lost.
-- A server that starts again has the keys that it had, except for those of a slot that it has lost
-  while loading. After a power failure, the newest may be missing. If it ended between a full sync
-  and its new append-only file, it is back at the old one. What still waited in the file's buffer is
-  gone as well: a write is put off while an fsync runs (`flushAppendOnlyFile` in `src/aof.c` of
-  Redis 7.0).
-- Two servers at the same offset of the same replication history have the same keys.
+- A running server loses a key by a deletion with a known cause (`monitor.py` finds it), or by a
+  full resynchronization.
+- A restart loses only keys that were new when the server went down: those in the append-only
+  file's buffer (a write is put off while an fsync runs; `flushAppendOnlyFile` in `src/aof.c` of
+  Redis 7.0), and after a power failure the newest ones. A server that went down between a full
+  sync and its new append-only file is back at the old one.
+- Servers at the same offset of the same replication history have the same keys, whenever each of
+  them gets there. All copies of a key have the same value.
 
-The clients of a schedule delete nothing, and their keys do not expire.
+The clients of a schedule delete nothing, and their keys do not expire. `losses.py` reads these
+records to explain a lost write.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable, Iterator
-from collections.abc import Set as AbstractSet
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from dataclasses import dataclass, field
-from functools import partial
-from typing import Any, NamedTuple
+from typing import Literal, NamedTuple
 
 from redislab.chaos.checks import Failure
-from redislab.cluster.node import ClusterNode
-from redislab.cluster.slots import key_slot
-from redislab.server.node import Node
-from redislab.server.persistence.appendfile import State
+
+UNSYNCED_SECONDS = 2.5
+"""How long a running server with `appendfsync everysec` may keep a write off its disk."""
+_REWRITE_SECONDS = 5.0
+
+Place = tuple[str, int]
+"""A replication ID and an offset."""
+Cause = Literal[
+    "migrated",
+    "replicated",
+    "claimed",
+    "stale claim",
+    "resync",
+    "power failure",
+    "process crash",
+    "dropped",
+]
+
+
+class Removal(NamedTuple):
+    """Why a copy disappeared.
+
+    Attributes:
+        cause: "dropped" means that there is no valid one.
+        other: the node that received the key or claimed its slot.
+        history: the replication ID of the claimant, or the one that a resync brought.
+    """
+
+    cause: Cause
+    other: str = ""
+    history: str = ""
 
 
 class Holding(NamedTuple):
@@ -35,158 +63,284 @@ class Holding(NamedTuple):
     Attributes:
         name: which server.
         process: a number that changes with each start.
-        keys: those that it has.
+        values: its keys, with their values.
         changes: its count of changes, which tells whether the keys need another look.
         place: its replication ID and offset.
         is_replica: whether it takes its data from a master.
         is_durable: whether its append-only file stands for these data.
-        answers_for: whether a key is one that it must keep as a master.
+        claim_on: the claim to a key's slot that lets this master delete the key, if there is one.
         buffered: bytes that it has yet to write to its append-only file.
+        clock: its own clock, in seconds; None while it is paused or stalled.
     """
 
     name: str
     process: int
-    keys: AbstractSet[bytes]
+    values: Mapping[bytes, object]
     changes: int
-    place: tuple[str, int]
+    place: Place
     is_replica: bool
     is_durable: bool
-    answers_for: Callable[[bytes], bool]
+    claim_on: Callable[[bytes], Removal | None]
     buffered: int = 0
-
-
-def holdings(lab: Any) -> Iterator[Holding]:
-    """The data of each server of a lab in `sim` that runs and has read its files."""
-    for name in lab.nodes:
-        node = lab.place.running(name)
-        if not isinstance(node, Node) or not node.config.appendonly:
-            continue
-        if node.persistence.loading.running:
-            continue
-        history = node.replication.history
-        yield Holding(
-            name,
-            node.environment.process_id,
-            node.engine.databases[0].values.keys(),
-            node.engine.dirty,
-            (history.id, history.offset),
-            node.replication.is_replica,
-            node.persistence.aof.state is State.ON,
-            partial(_answers_for, node),
-            node.persistence.aof.buffered,
-        )
-
-
-def _answers_for(node: Node, key: bytes) -> bool:
-    if not isinstance(node, ClusterNode):
-        return True
-    cluster, slot = node.cluster, key_slot(key)
-    return cluster.owners[slot] is cluster.myself and slot not in cluster.migrating
+    clock: float | None = None
 
 
 @dataclass(slots=True)
-class _Account:
-    """What is remembered of one server."""
+class Copy:
+    """One key on one server, from its arrival to its removal.
+
+    Attributes:
+        node: which server.
+        since, until: seconds of the lab's clock; `until` is infinite while the copy exists.
+        uptime: of the server when the copy arrived, or when the server last started.
+        master_since: when the server last began to hold it as a master; None if it never did.
+        history: the server's replication ID then.
+        position: where the replication stream was just before a client sent the key; None for a
+            copy that came from a master or a file, and for one that entered no stream.
+        is_written: whether a client's SET created it.
+        sent_to: the copy that MIGRATE last made of it, with this server's uptime then.
+        removal: why it is gone.
+    """
+
+    node: str
+    since: float
+    uptime: float
+    until: float = float("inf")
+    master_since: float | None = None
+    history: str = ""
+    position: Place | None = None
+    is_written: bool = False
+    sent_to: tuple[Copy, float] | None = None
+    removal: Removal | None = None
+
+
+class History(NamedTuple):
+    """The origin of a replication ID.
+
+    Attributes:
+        node: the server that created it.
+        master_since: since when that server was a master; None if it was a replica.
+        parent: the server's previous replication ID.
+        fork: the parent's offset at which the server was promoted; None if this was no promotion.
+    """
+
+    node: str
+    master_since: float | None
+    parent: str
+    fork: int | None
+
+
+@dataclass(slots=True)
+class Account:
+    """What is known of one server.
+
+    Attributes:
+        last, seen_at: its latest state, and the lab's time then.
+        copies: the keys that it holds.
+        digest: of those keys, in any order.
+        uptime: seconds in which it could run its timers. A clock that was set back does not count
+            until it has caught up, because Redis times its fsync by the wall clock.
+        clock: the latest time that its clock has shown.
+        master_since: when it became a master; None for a replica.
+        flushed_at: when its append-only file's buffer was last seen empty.
+        durable_at: its uptime when it last had a complete append-only file.
+        has_lost_power: since it last ran.
+    """
 
     last: Holding
-    keys: set[bytes] = field(default_factory=set)
-    came: dict[bytes, float] = field(default_factory=dict)
-    went: dict[bytes, list[tuple[float, float]]] = field(default_factory=dict)  # from, until
-    written_at: float = 0.0  # when its buffer was last seen empty
+    seen_at: float
+    copies: dict[bytes, Copy] = field(default_factory=dict)
+    digest: int = 0
+    uptime: float = 0.0
+    clock: float = float("-inf")
+    master_since: float | None = None
+    flushed_at: float = 0.0
+    durable_at: float = 0.0
     has_lost_power: bool = False
 
 
 class Custody:
-    """Follows the keys of all servers.
+    """Tracks the keys of all servers.
 
     Args:
         failures: the list to which it adds what is wrong.
+
+    Attributes:
+        accounts: by server.
+        copies: of each key, present and past, in order of arrival.
+        histories: by replication ID.
     """
 
     def __init__(self, failures: list[Failure]) -> None:
         self.failures = failures
-        self._accounts: dict[str, _Account] = {}
+        self.accounts: dict[str, Account] = {}
+        self.copies: dict[bytes, list[Copy]] = {}
+        self.histories: dict[str, History] = {}
+        self._values: dict[bytes, object] = {}
+        self._places: dict[Place, tuple[str, int, float]] = {}  # who was there, its digest, when
         self._diverged: set[str] = set()
 
     def power_off(self, name: str) -> None:
-        """A node loses what it has not synced to its disk."""
-        if name in self._accounts:
-            self._accounts[name].has_lost_power = True
+        """Record that a server loses what it has not synced to its disk."""
+        if name in self.accounts:
+            self.accounts[name].has_lost_power = True
 
-    def look(self, time: float, seen: Iterable[Holding]) -> None:
-        """The servers as they are at a time of the lab's clock, in seconds."""
-        first: dict[tuple[str, int], tuple[str, bool]] = {}
+    def look(self, time: float, seen: Iterable[Holding], *, resynced: str = "") -> None:
+        """Compare the servers with the records, at a time of the lab's clock.
+
+        Args:
+            time: in seconds.
+            seen: the servers that run.
+            resynced: the one that has just loaded its master's data.
+        """
         for now in seen:
-            has_changed = self._follow(time, now)
-            if not now.buffered:
-                self._accounts[now.name].written_at = time
-            other, other_has_changed = first.setdefault(now.place, (now.name, has_changed))
-            if other != now.name:
-                self._compare(time, other, now, whole=has_changed or other_has_changed)
+            account = self.accounts.setdefault(now.name, Account(now, time))
+            last, account.last = account.last, now
+            self._follow_role(time, account, last)
+            mark = (now.process, now.changes, now.place[0], len(now.values))
+            is_same = mark == (last.process, last.changes, last.place[0], len(account.copies))
+            if now.name == resynced or not is_same:
+                self._follow_keys(time, account, last, is_resync=now.name == resynced)
+            self._follow_disk(time, account, last)
+            self._compare(time, account, now.place)
 
-    def dropped(self, name: str, key: str, *, before: float) -> bool:
-        """Whether a server has had a key, and did not have it any more just before a moment."""
-        account, word = self._accounts[name], key.encode()
-        if account.came.get(word, before) < before:
-            return False
-        ends = [until for since, until in account.went.get(word, ()) if since < before]
-        return bool(ends) and ends[-1] < before
+    def add(self, time: float, name: str, key: bytes, value: object) -> Copy:
+        """Record that a server has a key, and return its copy."""
+        account = self.accounts[name]
+        copy = account.copies.get(key)
+        if copy is None:
+            copy = account.copies[key] = Copy(name, time, account.uptime)
+            self.copies.setdefault(key, []).append(copy)
+            account.digest ^= hash(key)
+        if account.master_since is not None:
+            copy.master_since, copy.history = time, account.last.place[0]
+        self._check_value(time, name, key, value)
+        return copy
 
-    def went(self, name: str, key: str) -> float | None:
-        """When a server was last seen to lose a key; None if it never was."""
-        spans = self._accounts[name].went.get(key.encode())
-        return spans[-1][1] if spans else None
+    def remove(self, time: float, name: str, key: bytes, removal: Removal) -> None:
+        """Record that a server no longer has a key."""
+        account = self.accounts[name]
+        copy = account.copies.pop(key, None)
+        if copy is not None:
+            copy.until, copy.removal = time, removal
+            account.digest ^= hash(key)
 
-    def _follow(self, time: float, now: Holding) -> bool:
-        """Book what has come and gone; tell whether there can be any such thing."""
-        account = self._accounts.get(now.name)
-        if account is None:
-            account = self._accounts[now.name] = _Account(now)
-        last, account.last = account.last, now
-        mark = (now.process, now.changes, now.place[0], len(now.keys))
-        if mark == (last.process, last.changes, last.place[0], len(account.keys)):
-            return False
-        keys = set(now.keys)
-        fresh = keys - account.keys
-        if len(keys) - len(fresh) < len(account.keys):
-            gone = account.keys - keys
-            if wrong := _without_cause(gone, last, account):
-                how = "drops" if now.process == last.process else "starts again without"
-                self.failures.append(Failure(time, f"{now.name} {how} {_some(wrong)}"))
-            for key in gone:
-                account.went.setdefault(key, []).append((account.came.pop(key), time))
-        account.keys = keys
-        account.came.update(dict.fromkeys(fresh, time))
-        account.has_lost_power &= now.process == last.process
-        return True
+    def lineage(self, replication_id: str) -> Iterator[tuple[str, History]]:
+        """Yield a history and its ancestors, the newest first."""
+        while replication_id in self.histories:
+            yield replication_id, self.histories[replication_id]
+            replication_id = self.histories[replication_id].parent
 
-    def _compare(self, time: float, other: str, now: Holding, *, whole: bool) -> None:
-        history, offset = now.place
-        one, two = self._accounts[other].keys, self._accounts[now.name].keys
-        if (one != two if whole else len(one) != len(two)) and history not in self._diverged:
-            self._diverged.add(history)
-            told = f"{other} and {now.name} are at offset {offset} of one history, but differ in"
-            self.failures.append(Failure(time, f"{told} {_some(one ^ two)}"))
+    def _follow_role(self, time: float, account: Account, last: Holding) -> None:
+        now = account.last
+        if now.is_replica:
+            account.master_since = None
+        elif account.master_since is None:
+            account.master_since = time
+            for key, copy in account.copies.items():
+                if key in now.values:
+                    copy.master_since, copy.history = time, now.place[0]
+        replication_id, offset = now.place
+        if replication_id in self.histories:
+            return
+        is_promoted = last.is_replica and not now.is_replica and last.process == now.process
+        parent = "" if last.place[0] == replication_id else last.place[0]
+        self.histories[replication_id] = History(
+            now.name, account.master_since, parent, offset if is_promoted else None
+        )
+
+    def _follow_keys(
+        self, time: float, account: Account, last: Holding, *, is_resync: bool
+    ) -> None:
+        now = account.last
+        has_restarted = now.process != last.process
+        if now.values.keys() != account.copies.keys():
+            gone = account.copies.keys() - now.values.keys()
+            if has_restarted:
+                removals = _lost_in_restart(gone, account, last)
+            else:
+                cause: Cause = "resync" if is_resync else "dropped"
+                removals = dict.fromkeys(gone, Removal(cause, history=now.place[0]))
+            if wrong := {key for key, each in removals.items() if each.cause == "dropped"}:
+                how = "starts again without" if has_restarted else "drops"
+                self._fail(time, f"{now.name} {how} {_some(wrong)}")
+            for key, removal in removals.items():
+                self.remove(time, now.name, key, removal)
+            for key in sorted(now.values.keys() - account.copies.keys()):
+                self.add(time, now.name, key, now.values[key])
+        if has_restarted or is_resync:
+            for key, value in now.values.items():
+                self._check_value(time, now.name, key, value)
+
+    def _follow_disk(self, time: float, account: Account, last: Holding) -> None:
+        now = account.last
+        if now.process != last.process:
+            account.has_lost_power, account.clock = False, float("-inf")
+            # What the previous process left in the page cache is synced with the next write only.
+            for copy in account.copies.values():
+                if account.uptime - copy.uptime <= UNSYNCED_SECONDS:
+                    copy.uptime = float("inf")
+        elif now.clock is not None and last.clock is not None:
+            account.uptime += max(0.0, min(now.clock - account.clock, time - account.seen_at))
+        if now.clock is not None:
+            account.clock = max(account.clock, now.clock)
+        account.seen_at = time
+        if not now.buffered:
+            account.flushed_at = time
+        if now.is_durable:
+            account.durable_at = account.uptime
+        elif account.uptime - account.durable_at > _REWRITE_SECONDS:
+            account.durable_at = float("inf")
+            self._fail(time, f"{now.name} has had no append-only file for {_REWRITE_SECONDS:g} s")
+
+    def _compare(self, time: float, account: Account, place: Place) -> None:
+        """Check a server's keys against those of the server that was at this place before it."""
+        name, (replication_id, offset) = account.last.name, place
+        other, digest, when = self._places.setdefault(place, (name, account.digest, time))
+        if other == name:  # the offset of a master without a backlog stays where it is
+            self._places[place] = (name, account.digest, time)
+        elif digest != account.digest and replication_id not in self._diverged:
+            self._diverged.add(replication_id)
+            theirs = {
+                key
+                for key, copies in self.copies.items()
+                if any(each.node == other and each.since <= when < each.until for each in copies)
+            }
+            what = f"{other} and {name} are at offset {offset} of one history, but differ in"
+            self._fail(time, f"{what} {_some(theirs ^ account.copies.keys())}")
+
+    def _check_value(self, time: float, name: str, key: bytes, value: object) -> None:
+        first = self._values.setdefault(key, value)
+        if value != first:
+            self._fail(time, f"{name} has {value!r} in {key.decode()}, which was set to {first!r}")
+
+    def _fail(self, time: float, what: str) -> None:
+        self.failures.append(Failure(time, what))
 
 
-def _without_cause(gone: set[bytes], last: Holding, account: _Account) -> set[bytes]:
-    """Those of the keys that are gone since the last look which the server should still have."""
-    now = account.last
-    if now.process == last.process:
-        if last.is_replica or now.is_replica:
-            return set()
-        return set(filter(now.answers_for, gone))
-    if not last.is_durable:
-        return set()
-    kept = account.keys - gone
-    if not now.is_replica:  # it hears the bus while it loads, and may have lost slots already
-        gone = {key for key in gone if now.answers_for(key) or not last.answers_for(key)}
-    if not account.has_lost_power:
-        return {key for key in gone if account.came[key] <= account.written_at}
-    newest_kept = max((account.came[key] for key in kept), default=0.0)
-    return {key for key in gone if account.came[key] < newest_kept}
+def _lost_in_restart(gone: set[bytes], account: Account, last: Holding) -> dict[bytes, Removal]:
+    """Find the cause for each key that a server lacks after a restart."""
+    now, copies = account.last, account.copies
+    crash = Removal("power failure" if account.has_lost_power else "process crash")
+    newest_kept = max((copies[key].since for key in copies.keys() - gone), default=0.0)
+
+    def removal(key: bytes) -> Removal:
+        copy = copies[key]
+        if not last.is_durable:
+            return crash
+        # A master hears the bus while it loads, and may have lost the slot already.
+        if not now.is_replica and (claim := now.claim_on(key)) is not None:
+            return claim
+        if account.has_lost_power:
+            was_unsaved = copy.since >= newest_kept
+        else:
+            was_unsaved = copy.since > account.flushed_at
+        is_new = account.uptime - copy.uptime <= UNSYNCED_SECONDS
+        return crash if was_unsaved and is_new else Removal("dropped")
+
+    return {key: removal(key) for key in gone}
 
 
 def _some(keys: set[bytes]) -> str:
-    first = min(keys).decode()
-    return first if len(keys) == 1 else f"{first} and {len(keys) - 1} more"
+    first = min(keys, default=b"their keys").decode()
+    return first if len(keys) <= 1 else f"{first} and {len(keys) - 1} more"

@@ -24,6 +24,8 @@ JUMP_SECONDS_MAX = 60.0
 
 
 SLOTS_MOVED_MAX = 40
+PROBE_RATE = 1.0
+MIGRATE_TIMEOUT_SECONDS = 2.0
 
 
 def draw(seed: int, seconds: float, lab: str = "sentinel") -> Schedule:
@@ -58,6 +60,7 @@ def draw_setup(random: Random) -> Setup:
         down_after_ms=random.choice((1_000, 2_000, 5_000)),
         failover_timeout_ms=random.choice((6_000, 10_000, 20_000)),
         parallel_syncs=random.choice((1, 1, 2)),
+        probe_rate=PROBE_RATE,
     )
 
 
@@ -67,6 +70,7 @@ def draw_cluster(random: Random) -> ClusterSetup:
         masters=random.choice((3, 3, 3, 4, 5)),
         replicas=random.choice((1, 1, 2)),
         node_timeout_ms=random.choice((1_000, 2_000, 5_000)),
+        probe_rate=PROBE_RATE,
     )
 
 
@@ -101,6 +105,11 @@ class _Artist:
             kinds = kinds[:-2]
         elif self.setup.lab == "cluster":
             kinds += [(12, self._reshard), (3, self._fail_over)]
+            kinds += [(6, self._troubled_reshard), (2, self._rival_replicas)]
+            kinds += [(2, self._lagging_handover)]
+        if self.setup.watchers:
+            kinds += [(2, self._rival_sentinels)]
+        kinds += [(3, self._lagging_failover), (3, self._lone_master)]
         weights = [weight for weight, _ in kinds]
         now = self.random.expovariate(1 / GAP_SECONDS)
         while now < self.seconds:
@@ -198,16 +207,19 @@ class _Artist:
 
     def _reshard(self, begin: float, end: float) -> None:
         """Give some slots to a node's shard, of those to which clients write by then."""
-        written = max(1, int(begin * self.setup.write_rate))
+        self._move_slots(begin, self.random.choice(self.setup.servers))
+
+    def _move_slots(self, at: float, name: str, **options: float) -> None:
+        # Some of the keys are yet to be written, so that clients run into open moves.
+        written = int((at + 2) * self.setup.write_rate) + 1
         slots = {
             key_slot(f"write-{1 + self.random.randrange(self.setup.writers)}:{number}".encode())
             for number in self.random.choices(
                 range(written), k=self.random.randint(1, SLOTS_MOVED_MAX)
             )
         }
-        name = self.random.choice(self.setup.servers)
-        options = {"slots": sorted(slots)}
-        self.actions.append(Action(_round(begin), "reshard", name, options=options))
+        all_options = {"slots": sorted(slots), **options}
+        self.actions.append(Action(_round(at), "reshard", name, options=all_options))
 
     def _fail_over(self, begin: float, end: float) -> None:
         """Let a replica take over, if the node is one by then."""
@@ -215,6 +227,93 @@ class _Artist:
         options = {"how": how} if how else {}
         name = self.random.choice(self.setup.servers)
         self.actions.append(Action(_round(begin), "failover", name, options=options))
+
+    # -- races -----------------------------------------------------------------------------------
+    # Independent faults rarely line up like this. Roles are guessed, because they change in a run.
+
+    def _troubled_reshard(self, begin: float, end: float) -> None:
+        """Move slots over slow links, and cut those or take a node away in the middle."""
+        target = self._shard()[0]
+        others = [name for name in self.setup.servers if name != target]
+        strikes = min(end, begin + self.random.uniform(0.0, 2.0))
+        for other in others:
+            self._delay(begin, end, target, other, self.random.uniform(0.05, 0.3))
+        self._move_slots(begin, target, timeout=MIGRATE_TIMEOUT_SECONDS)
+        if self.random.random() < 0.6:
+            direction = self.random.choice((BOTH, "a->b", "b->a"))
+            self.actions += [Action(_round(strikes), "cut", target, b, direction) for b in others]
+        else:
+            self._take_away(strikes, end, self.random.choice((target, self._shard()[0])))
+
+    def _lagging_failover(self, begin: float, end: float) -> None:
+        """Let one replica fall behind, then take its master away."""
+        master, *replicas = self._shard()
+        fails = min(self.seconds, begin + self.random.uniform(1.0, 4.0))
+        end = self._after_failover(fails, end)
+        for replica in self.random.sample(replicas, min(1, len(replicas))):
+            self._act(begin, "cut", master, replica)
+            self._act(end, "heal", master, replica)
+        self._take_away(fails, end, master)
+
+    def _lone_master(self, begin: float, end: float) -> None:
+        """Cut a master and one client off from all others, until it has been replaced."""
+        side = (self._shard()[0], self.random.choice(self.setup.clients))
+        end = self._after_failover(begin, end)
+        for a in side:
+            for b in [host for host in self.hosts if host not in side]:
+                self._act(begin, "cut", a, b)
+                self._act(end, "heal", a, b)
+
+    def _rival_sentinels(self, begin: float, end: float) -> None:
+        """Take a master away while news among the Sentinels is slow, so that several stand."""
+        end = self._after_failover(begin, end)
+        for a, b in combinations(self.setup.watchers, 2):
+            self._delay(begin, end, a, b, self.random.uniform(0.05, 0.4))
+        self._take_away(begin, end, self._shard()[0])
+
+    def _rival_replicas(self, begin: float, end: float) -> None:
+        """Let two replicas that cannot hear each other stand for election at the same moment."""
+        replicas = [name for group in self.setup.groups for name in group[1:]]
+        a, b = self.random.sample(replicas, 2)
+        self._act(begin, "cut", a, b)
+        for name in (a, b):
+            for master, *_ in self.setup.groups:
+                self._delay(begin, end, name, master, self.random.uniform(0.1, 0.2))
+        for name in (a, b):
+            self.actions.append(Action(_round(begin), "failover", name, options={"how": "force"}))
+        self._act(end, "heal", a, b)
+
+    def _lagging_handover(self, begin: float, end: float) -> None:
+        """Ask for a manual failover while the replica's link to its master is slow."""
+        master, replica, *_ = self._shard()
+        asks = min(self.seconds, begin + 1.0)
+        self._delay(begin, min(self.seconds, end + 3.0), master, replica, 0.4)
+        self.actions.append(Action(_round(asks), "failover", replica))
+
+    def _shard(self) -> list[str]:
+        """The servers of one shard, beginning with a guess at its master."""
+        group = self.random.choice(self.setup.groups)
+        return group if self.random.random() < 0.6 else self.random.sample(group, len(group))
+
+    def _after_failover(self, begin: float, end: float) -> float:
+        """Extend an incident so that a failover has the time to finish."""
+        setup = self.setup
+        timeout_ms = setup.down_after_ms if isinstance(setup, Setup) else setup.node_timeout_ms
+        least = 2 * timeout_ms / 1000 + self.random.uniform(2.0, 8.0)
+        return min(self.seconds, max(end, begin + least))
+
+    def _take_away(self, begin: float, end: float, name: str) -> None:
+        ways: list[tuple[Do, Do]] = [("kill", "restart"), ("power_off", "restart")]
+        away, back = self.random.choice([*ways, ("pause", "resume")])
+        if self._busy.get(name, 0.0) < begin:
+            self._busy[name] = end
+            self._act(begin, away, name)
+            self._act(end, back, name)
+
+    def _delay(self, begin: float, end: float, a: str, b: str, seconds: float) -> None:
+        seconds = _round(seconds)
+        self.actions.append(Action(_round(begin), "delay", a, b, seconds=seconds, jitter=seconds))
+        self._act(end, "heal", a, b)
 
     # -- inside ----------------------------------------------------------------------------------
 

@@ -3,22 +3,25 @@
 After the last fault everything is undone (links healed, nodes started, clocks right), and then all
 must be well within the time that the setup tells (`settle_seconds`). Last, each acknowledged write
 that is gone is named with the way in which it was lost; one that was lost in none of the known ways
-is a failure. What that means for Sentinels and for a cluster is in `sentinelrun.py` and in
-`clusterrun.py`.
+is a failure (`losses.py`). What that means for Sentinels and for a cluster is in
+`sentinelrun.py` and in `clusterrun.py`.
 """
 
 from __future__ import annotations
 
 import time
 from abc import ABC, abstractmethod
+from collections import deque
 from collections.abc import Awaitable, Callable
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, dataclass
 from typing import Any
 
 from redislab.chaos.checks import Failure
 from redislab.chaos.clients import Reader
-from redislab.chaos.custody import Custody, holdings
-from redislab.chaos.schedule import REPL_TIMEOUT_S, Action, Schedule
+from redislab.chaos.monitor import Monitor
+from redislab.chaos.probe import Probe
+from redislab.chaos.schedule import REPL_TIMEOUT_S, Action, ClusterSetup, Schedule, Setup
+from redislab.labs.numbered import Write
 from redislab.labs.writer import Lost, Reign
 from redislab.worlds.base import WorldError
 
@@ -28,8 +31,6 @@ STEP_SECONDS_REAL = 0.25
 SETTLE_STEP_SECONDS = 1.0
 # The journal of a run that nobody will read.
 _MESSAGES_KEPT = 10_000
-# Of a file that is synced once a second: how long a write may wait for it.
-_UNSYNCED_SECONDS = 2.5
 
 CONFIG = {
     "save": "",
@@ -135,25 +136,28 @@ class Run(ABC):
             options.setdefault("messages_max", None if keep_journal else _MESSAGES_KEPT)
             options.setdefault("bytes_max", None)
         self._make(options)
-        self._custody = Custody(self.failures)
+        self._monitor = self._make_monitor() if world == "sim" else None
+        self._due: deque[Action] = deque()
+        self._begun = 0.0
+        self._on_action: Callable[[Action], object] = lambda _action: None
         self._drifted: dict[str, None] = {}
-        self._powerless: list[tuple[float, str]] = []
-        # (node, since, until): its clock was set back, and shows times again that were before.
-        self._set_back: list[tuple[str, float, float]] = []
         self._step = STEP_SECONDS.get(world, STEP_SECONDS_REAL)
-        if world == "sim":
-            self.lab.place.log_watchers.append(self._line)
         self.writers = [self.lab.writer(rate=setup.write_rate, at=host) for host in setup.clients]
         self.readers = [
             Reader(self.lab, *self._reading(host), writer, rate=setup.read_rate, at=host)
             for writer, host in zip(self.writers, setup.clients, strict=True)
         ]
+        self._probes = probes(self._monitor, setup)
 
     # -- what depends on the lab -----------------------------------------------------------------
 
     @abstractmethod
     def _make(self, options: dict[str, Any]) -> None:
         """Make the lab, and what is remembered of it."""
+
+    def _make_monitor(self) -> Monitor:
+        """Start watching the servers of a lab in `sim`."""
+        return Monitor(self.lab, self.failures)
 
     @abstractmethod
     def _reading(self, host: str) -> tuple[Any, Callable[[str], Awaitable[Any]]]:
@@ -162,10 +166,6 @@ class Run(ABC):
     @abstractmethod
     def _look(self) -> None:
         """Check the nodes as they are now."""
-
-    @abstractmethod
-    def _line(self, name: str, line: Any) -> None:
-        """A node has logged a line, just now in `sim`."""
 
     @abstractmethod
     def _what_is_wrong(self, since: float) -> str:
@@ -201,13 +201,14 @@ class Run(ABC):
             on_action: told of each action before it is done.
         """
         begun = self.lab.now
-        for action in self.schedule.actions:
-            self._pass_until(begun + action.at)
-            on_action(action)
-            self._act(action)
+        self._begun, self._on_action = begun, on_action
+        self._due.extend(self.schedule.actions)
+        while self._due:
+            self._pass_until(begun + self._due[0].at)
+            self._act_next()
         self._pass_until(begun + self.schedule.seconds)
         settled = self._settle()
-        for client in (*self.writers, *self.readers):
+        for client in (*self.writers, *self.readers, *self._probes):
             client.stop()
         lost = self._lost() if settled is not None else []
         if settled is not None:
@@ -241,17 +242,19 @@ class Run(ABC):
 
     def _check(self) -> None:
         self._look()
-        if self._world == "sim":
-            self._custody.look(self.lab.now, holdings(self.lab))
+        if self._monitor is not None:
+            self._monitor.look()
+
+    def _act_next(self) -> None:
+        action = self._due.popleft()
+        self._on_action(action)
+        self._act(action)
 
     def _act(self, action: Action) -> None:
         if action.do == "drift":
             self._drifted[action.a] = None
-        elif action.do == "power_off":
-            self._powerless.append((self.lab.now, action.a))
-            self._custody.power_off(action.a)
-        elif action.do == "jump" and action.seconds < 0:
-            self._set_back.append((action.a, self.lab.now, self.lab.now - action.seconds))
+        elif action.do == "power_off" and self._monitor is not None:
+            self._monitor.custody.power_off(action.a)
         try:
             action.apply(self.lab)
         except WorldError as failure:
@@ -287,32 +290,11 @@ class Run(ABC):
                 return f"{writer.name} does not write again: {writer.writes[-1].error}"
         return ""
 
-    def _lost_by_holder(self, lost: Lost, holder: str, since: float) -> Lost:
-        """A write is gone that the last who had it never passed on: has its disk lost it?"""
-        for moment, name in self._powerless:
-            young = moment - lost.acknowledged <= _UNSYNCED_SECONDS
-            if not young:
-                young = self._does_not_sync(name, lost.acknowledged)
-            if name == holder and moment >= since and young:
-                return replace(lost, reason="power failure", successor=holder, since=moment)
-        return replace(lost, reason="unexplained")
-
-    def _does_not_sync(self, name: str, moment: float) -> bool:
-        """Whether a server waits for its clock, which was set back, to pass its last fsync.
-
-        "Once a second" goes by the wall clock (`server.unixtime > server.aof_last_fsync` in
-        `flushAppendOnlyFile` of `src/aof.c`): until then only the kernel writes the file back.
-        """
-        return any(
-            each == name and since <= moment <= until for each, since, until in self._set_back
-        )
-
-    def _keys_of(self, name: str) -> frozenset[str]:
-        """The keys that a node of `sim` has."""
-        node = self._node(name)
-        if node is None:
-            return frozenset()
-        return frozenset(key.decode() for key in node.engine.databases[0].values)
+    def _explain(self, write: Write) -> Lost:
+        """Explain a lost write in `sim`, from the record of its copies."""
+        assert self._monitor is not None, "the world is sim"
+        assert write.ended is not None, "it was acknowledged"
+        return self._monitor.evidence.explain(write.key, write.ended, write.node)
 
     def _node(self, name: str) -> Any:
         """A node of `sim` itself; None while it does not run."""
@@ -320,3 +302,10 @@ class Run(ABC):
 
     def _fail(self, what: str) -> None:
         self.failures.append(Failure(self.lab.now, what))
+
+
+def probes(monitor: Monitor | None, setup: Setup | ClusterSetup) -> list[Probe]:
+    """Start the client that checks WAIT, if the setup asks for it and the world is `sim`."""
+    if monitor is None or setup.probe_rate <= 0:
+        return []
+    return [Probe(monitor, rate=setup.probe_rate, replicas=setup.replicas)]

@@ -52,6 +52,7 @@ class Setup:
         read_rate: reads a second of each.
         lab: "sentinel", or "stack" for proxies before several masters.
         shards, proxies: how many; only of a stack.
+        probe_rate: writes a second of a client that checks WAIT; only in `sim`.
     """
 
     replicas: int = 2
@@ -66,11 +67,18 @@ class Setup:
     lab: str = "sentinel"
     shards: int = 1
     proxies: int = 0
+    probe_rate: float = 0.0
 
     @property
     def servers(self) -> list[str]:
         """The names of the servers."""
         return [f"redis-{number + 1}" for number in range(self.shards * (self.replicas + 1))]
+
+    @property
+    def groups(self) -> list[list[str]]:
+        """The servers of each shard at the start, the master first."""
+        size = self.replicas + 1
+        return [self.servers[first : first + size] for first in range(0, len(self.servers), size)]
 
     @property
     def watchers(self) -> list[str]:
@@ -135,6 +143,7 @@ class ClusterSetup:
         node_timeout_ms: `cluster-node-timeout`.
         writers, write_rate, read_rate: as in `Setup`.
         lab: "cluster".
+        probe_rate: as in `Setup`.
     """
 
     masters: int = 3
@@ -144,11 +153,17 @@ class ClusterSetup:
     write_rate: float = 2.0
     read_rate: float = 0.5
     lab: str = "cluster"
+    probe_rate: float = 0.0
 
     @property
     def servers(self) -> list[str]:
         """The names of the nodes."""
         return [f"redis-{number + 1}" for number in range(self.masters * (1 + self.replicas))]
+
+    @property
+    def groups(self) -> list[list[str]]:
+        """The nodes of each shard at the start, the master first."""
+        return [self.servers[first :: self.masters] for first in range(self.masters)]
 
     @property
     def watchers(self) -> list[str]:

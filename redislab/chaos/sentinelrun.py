@@ -6,8 +6,7 @@ follows it, and clients write again.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Sequence
-from dataclasses import replace
+from collections.abc import Awaitable, Callable
 from typing import Any, cast
 
 import redis
@@ -15,13 +14,14 @@ import redis
 from redislab.chaos.checks import Checks
 from redislab.chaos.run import CONFIG, SETTLE_STEP_SECONDS, Run
 from redislab.chaos.schedule import REPL_TIMEOUT_S, Action, Setup
-from redislab.chaos.sights import sentinel_state, sights
+from redislab.chaos.sentinelmonitor import SentinelMonitor
+from redislab.chaos.sights import sights
 from redislab.labs.arguments import WorldName
-from redislab.labs.numbered import Write, values_of
+from redislab.labs.numbered import values_of
 from redislab.labs.sentinel import SentinelLab
 from redislab.labs.sentinelstate import SentinelSnapshot
 from redislab.labs.writer import Lost, Reign, explain
-from redislab.worlds.base import OBSERVER, LogLine
+from redislab.worlds.base import OBSERVER
 
 
 class SentinelRun(Run):
@@ -48,8 +48,10 @@ class SentinelRun(Run):
         )
         self._sentinels = [handle.name for handle in self.lab.sentinels]
         self._lines: dict[str, int] = {}
-        # In `sim`: of each reign the keys that its server had at its beginning.
-        self._had: dict[tuple[float, str], frozenset[str]] = {}
+        self._sentinel_monitor: SentinelMonitor | None = None
+        if self._world == "sim":
+            checks = {self.lab.service: self.checks}
+            self._sentinel_monitor = SentinelMonitor(self.lab, setup, checks, self.failures)
 
     def _reading(self, host: str) -> tuple[Any, Callable[[str], Awaitable[Any]]]:
         client: Any = self.lab.async_client(at=host, decode_responses=True)
@@ -63,8 +65,10 @@ class SentinelRun(Run):
         return tuple(self.lab.reigns())
 
     def _look(self) -> None:
-        if self._world != "sim":
-            self._read_logs()
+        if self._sentinel_monitor is not None:
+            self._sentinel_monitor.look()
+            return
+        self._read_logs()
         self.checks.look(self.lab.now, sights(self.lab))
 
     def _act(self, action: Action) -> None:
@@ -72,33 +76,12 @@ class SentinelRun(Run):
             self.checks.ended(action.a)
         super()._act(action)
 
-    # -- what nodes log --------------------------------------------------------------------------
-
-    def _line(self, name: str, line: LogLine) -> None:
-        """A node has logged a line, just now in `sim`."""
-        if name not in self._sentinels:
-            if "MASTER MODE enabled" in line.text and self._world == "sim":
-                self._had[line.time, name] = self._keys_of(name)
-            return
-        event = self.checks.line(name, line)
-        if event is None or self._world != "sim":
-            return
-        kind, detail = event
-        if kind == "+selected-slave":
-            state = sentinel_state(self.lab, name)
-            if state is not None:
-                now = self._node(name).now_ms()
-                self.checks.choice(line.time, name, detail, state, now)
-        elif kind == "+promoted-slave":
-            server = self.lab.name_in(detail)
-            self._had[line.time, server] = self._keys_of(server)
-
     def _read_logs(self) -> None:
         for name in self._sentinels:
             fresh = self.lab.place.log_lines(name, self._lines.get(name, 0))
             self._lines[name] = self._lines.get(name, 0) + len(fresh)
             for line in fresh:
-                self._line(name, line)
+                self.checks.line(name, line)
 
     # -- the end ---------------------------------------------------------------------------------
 
@@ -113,7 +96,10 @@ class SentinelRun(Run):
         found: list[Lost] = []
         try:
             for writer in self.writers:
-                found += [self._explain(write, reigns) for write in writer.missing()]
+                found += [
+                    self._explain(write) if self._world == "sim" else explain(write, reigns)
+                    for write in writer.missing()
+                ]
         except redis.RedisError as failure:
             self._fail(f"the master does not answer in the end: {failure}")
         for each in found:
@@ -137,28 +123,6 @@ class SentinelRun(Run):
             other = sum(a != b for a, b in zip(values, had[named], strict=True))
             if other:
                 self._fail(f"{name} follows {named}, and has other values of {other} keys")
-
-    def _explain(self, write: Write, reigns: Sequence[Reign]) -> Lost:
-        """In which way a write was lost; in `sim` that is held against who had it when."""
-        lost = explain(write, reigns)
-        if self._world != "sim" or lost.reason == "split brain":
-            return lost
-        holder, since = write.node, lost.acknowledged
-        for reign in reigns:
-            if reign.since <= since:
-                continue
-            if write.key not in self._had[reign.since, reign.node]:
-                was_gone = self._custody.dropped(holder, write.key, before=reign.since)
-                if was_gone or reign.node == holder:
-                    break
-                return replace(
-                    lost,
-                    reason="asynchronous replication",
-                    successor=reign.node,
-                    since=reign.since,
-                )
-            holder, since = reign.node, reign.since
-        return self._lost_by_holder(lost, holder, since)
 
 
 def _is_in_sync(now: SentinelSnapshot) -> bool:

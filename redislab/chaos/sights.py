@@ -7,7 +7,6 @@ real worlds it is what they answer.
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import Any
 
 from redislab.labs.sentinel import SentinelLab
 from redislab.sentinel.instances import current_address
@@ -38,38 +37,7 @@ class Sight:
 
 
 def sights(lab: SentinelLab) -> list[Sight]:
-    """Every Sentinel that can be seen."""
-    if lab.world != "sim":
-        return _asked(lab)
-    found = []
-    for handle in lab.sentinels:
-        node = sentinel_state(lab, handle.name)
-        if node is not None and lab.service in node.masters:
-            found.append(sight(handle.name, node, node.masters[lab.service]))
-    return found
-
-
-def sight(name: str, state: SentinelState, master: Master) -> Sight:
-    """What can be seen of a Sentinel's state."""
-    return Sight(
-        name,
-        state.current_epoch,
-        master.config_epoch,
-        master.leader_epoch,
-        master.leader,
-        str(current_address(master)),
-        master.in_failover,
-    )
-
-
-def sentinel_state(lab: SentinelLab, name: str) -> SentinelState | None:
-    """The state of a Sentinel in `sim`; None while it does not run."""
-    world: Any = lab.place
-    node = world.running(name)
-    return None if node is None else node.state
-
-
-def _asked(lab: SentinelLab) -> list[Sight]:
+    """Ask every Sentinel that answers."""
     now = lab.snapshot()
     addresses = {node.name: f"{node.host}:{node.port}" for node in lab.servers}
     return [
@@ -88,3 +56,16 @@ def _asked(lab: SentinelLab) -> list[Sight]:
         for each in now.sentinels
         if each.up
     ]
+
+
+def sight(name: str, state: SentinelState, master: Master) -> Sight:
+    """What can be seen of a Sentinel's state."""
+    return Sight(
+        name,
+        state.current_epoch,
+        master.config_epoch,
+        master.leader_epoch,
+        master.leader,
+        str(current_address(master)),
+        master.in_failover,
+    )

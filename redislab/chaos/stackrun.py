@@ -4,23 +4,24 @@ After the last fault everything is undone. Then all must be well within a time: 
 master that all Sentinels name and all proxies send to, one proxy has the address, and the clients
 write again. Meanwhile, two proxies that hear each other must not both have the address for long.
 
-A client does not know which server has acknowledged a write. So a lost write is explained if one of
-the servers that a proxy sent it to could have lost it in a known way.
+A client does not know which server has acknowledged a write. In `sim` the record of the key's
+copies tells (`losses.py`). In the other worlds a lost write is explained if one of the servers that
+a proxy sent it to was replaced.
 """
 
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
-from dataclasses import replace
+from collections.abc import Callable, Iterator
 from typing import Any, cast
 
 import redis
 
-from redislab.chaos.checks import Failure
-from redislab.chaos.custody import Custody, holdings
-from redislab.chaos.run import CONFIG, Report
-from redislab.chaos.schedule import Schedule, Setup
+from redislab.chaos.checks import Checks, Failure
+from redislab.chaos.monitor import Monitor
+from redislab.chaos.run import CONFIG, STEP_SECONDS, Report, probes
+from redislab.chaos.schedule import Action, Schedule, Setup
+from redislab.chaos.sentinelmonitor import SentinelMonitor
 from redislab.labs.arguments import WorldName
 from redislab.labs.load import Request
 from redislab.labs.numbered import Write
@@ -35,7 +36,6 @@ _SETTLE_STEP_SECONDS = 1.0
 _CLAIMED_SECONDS_MAX = 8.0
 # A Sentinel runs its script again after 30 s, then after 60 and 120 more.
 _SCRIPT_SECONDS = 210.0
-_UNSYNCED_SECONDS = 2.5
 
 
 def stack_settle_seconds(setup: Setup) -> float:
@@ -61,10 +61,9 @@ class StackRun:
     ) -> None:
         self.schedule = schedule.for_world(world)
         self.failures: list[Failure] = []
-        self._custody = Custody(self.failures)
+        self.notes: list[Failure] = []
         self._world = world
         self._began = time.perf_counter()
-        self._powerless: list[tuple[float, str]] = []
         self._claimed_since: float | None = None
         setup = schedule.setup
         assert isinstance(setup, Setup), "it is for a stack"
@@ -85,29 +84,38 @@ class StackRun:
             config=CONFIG,
             **options,
         )
+        self._monitor: Monitor | None = None
+        self._sentinel_monitor: SentinelMonitor | None = None
+        if world == "sim":
+            self._monitor = Monitor(self.lab, self.failures)
+            checks = {shard: Checks(self.failures, self.notes) for shard in self.lab.shards}
+            self._sentinel_monitor = SentinelMonitor(self.lab, setup, checks, self.failures)
         self.loads = [self.lab.load("set", rate=setup.write_rate, at=at) for at in setup.clients]
+        self._probes = probes(self._monitor, setup)
 
     def close(self) -> None:
         """End the lab."""
         self.lab.close()
 
-    def run(self) -> Report:
-        """Do it all."""
+    def run(self, on_action: Callable[[Action], object] = lambda _action: None) -> Report:
+        """Do it all; `on_action` is called with each action before it is done."""
         lab, begun = self.lab, self.lab.now
         for action in self.schedule.actions:
             self._pass_until(begun + action.at)
-            if action.do == "power_off":
-                self._powerless.append((lab.now, action.a))
-                self._custody.power_off(action.a)
+            on_action(action)
+            if action.do == "power_off" and self._monitor is not None:
+                self._monitor.custody.power_off(action.a)
+            if action.do in {"kill", "power_off", "restart"} and self._sentinel_monitor is not None:
+                self._sentinel_monitor.ended(action.a)
             try:
                 action.apply(lab)
             except WorldError as failure:
                 self._fail(f"{action.code()}: {failure}")
-            self._check_keys()
+            self._check_nodes()
         self._pass_until(begun + self.schedule.seconds)
         settled = self._settle()
-        for load in self.loads:
-            load.stop()
+        for client in (*self.loads, *self._probes):
+            client.stop()
         reigns = {shard: lab.reigns(shard) for shard in lab.shards}
         lost = list(self._lost(reigns)) if settled is not None else []
         requests = [request for load in self.loads for request in load.requests]
@@ -115,7 +123,7 @@ class StackRun:
             self.schedule,
             self._world,
             tuple(self.failures),
-            (),
+            tuple(self.notes),
             tuple(lost),
             len(requests),
             sum(request.ok for request in requests),
@@ -131,14 +139,16 @@ class StackRun:
     # -- inside ----------------------------------------------------------------------------------
 
     def _pass_until(self, moment: float) -> None:
+        step = STEP_SECONDS.get(self._world, _STEP_SECONDS)
         while self.lab.now < moment:
-            self.lab.run_for(min(_STEP_SECONDS, moment - self.lab.now))
+            self.lab.run_for(min(step, moment - self.lab.now))
             self._check_address()
-            self._check_keys()
+            self._check_nodes()
 
-    def _check_keys(self) -> None:
-        if self._world == "sim":
-            self._custody.look(self.lab.now, holdings(self.lab))
+    def _check_nodes(self) -> None:
+        for monitor in (self._sentinel_monitor, self._monitor):
+            if monitor is not None:
+                monitor.look()
 
     def _check_address(self) -> None:
         """Two that hear each other must not both have the address for long."""
@@ -165,7 +175,7 @@ class StackRun:
                 lab.resume(name)
             elif state != "running":
                 lab.restart(name)
-                self._check_keys()
+                self._check_nodes()
         began, longest = lab.now, self._settle_seconds
         while lab.now - began <= longest:
             self._pass_until(lab.now + _SETTLE_STEP_SECONDS)
@@ -198,14 +208,12 @@ class StackRun:
     def _explain(self, request: Request, reigns: list[Reign]) -> Lost:
         """In which way a write may have been lost, by the servers that may have had it."""
         assert request.ended is not None, "it was acknowledged"
+        if self._monitor is not None:
+            return self._monitor.evidence.explain(request.key, request.ended)
         found = []
         for name in self.lab.targets(request.shard, request.sent, request.ended):
             write = Write(request.key, 0, request.sent, request.ended, acknowledged=True, node=name)
             found.append(explain(write, reigns))
-            for moment, node in self._powerless:
-                young = 0 <= moment - request.sent <= _UNSYNCED_SECONDS
-                if node == name and young and found[-1].reason == "unexplained":
-                    found[-1] = replace(found[-1], reason="power failure", since=moment)
         return next((each for each in found if each.reason != "unexplained"), found[0])
 
     def _fail(self, what: str) -> None:

@@ -24,6 +24,7 @@ Reason = Literal[
     "split brain",
     "asynchronous replication",
     "power failure",
+    "process crash",
     "moved slot",
     "stale claim",
     "unexplained",

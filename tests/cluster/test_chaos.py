@@ -12,6 +12,7 @@ from redislab.chaos.schedule import Action, ClusterSetup, Schedule
 from redislab.cluster import election
 from redislab.cluster.slots import key_slot
 from redislab.worlds.base import LogLine
+from tests.chaos.bugs import migrate_deletes_its_keys_after_a_failed_transfer
 
 A, B = "a" * 40, "b" * 40
 
@@ -132,20 +133,74 @@ def test_a_cluster_comes_through_a_failover_while_slots_move():
     assert 0.5 < report.acknowledged / report.writes < 1
 
 
-def test_keys_that_a_new_master_deletes_for_a_stale_claim_are_named():
+def test_a_second_winner_is_only_noted_if_the_first_has_voted_for_it():
+    checks = ClusterChecks()
+    for name, text in [
+        ("one", "configEpoch set to 5 after successful failover"),
+        ("one", f"Failover auth granted to {B} for epoch 5"),
+        ("two", "configEpoch set to 5 after successful failover"),
+    ]:
+        checks.line(name, LogLine(1.0, f"7:M 01 Jan 2025 00:00:01.000 # {text}"))
+    checks.look(2.0, [MASTER, MASTER._replace(name="two", slots=0b1100)])
+    assert not checks.failures
+    assert checks.notes[0].what.endswith("in which one was, with the vote of one")
+    checks.look(3.0, [MASTER, MASTER._replace(name="two", slots=0b1110)])
+    assert checks.failures[0].what == "one and two both serve slot 1 in epoch 5"
+
+
+# Those of the first writes that the first master serves.
+SLOTS = [slot for number in range(9) if (slot := key_slot(b"write-1:%d" % number)) < 5461]
+
+
+@pytest.mark.parametrize("were_moved", [True, False])
+def test_a_stale_claim_explains_a_loss_only_in_a_slot_that_was_moved(were_moved):
+    moves = [
+        Action(0.9, "reshard", name, options={"slots": SLOTS}) for name in ("redis-2", "redis-1")
+    ]
     actions = (
-        Action(1.0, "kill", "redis-1"),
+        *(moves if were_moved else ()),
+        Action(2.0, "kill", "redis-1"),
         # The old master has to speak before anybody tells it what has happened.
-        *(Action(5.0, "cut", "redis-1", f"redis-{number}") for number in (2, 3, 5, 6)),
-        Action(5.0, "pause", "redis-4"),
-        Action(5.0, "restart", "redis-1"),
-        Action(5.4, "resume", "redis-4"),
+        *(Action(6.0, "cut", "redis-1", f"redis-{number}") for number in (2, 3, 5, 6)),
+        Action(6.0, "pause", "redis-4"),
+        Action(6.0, "restart", "redis-1"),
+        Action(6.4, "resume", "redis-4"),
     )
-    schedule = Schedule(1, 8.0, ClusterSetup(node_timeout_ms=1000, write_rate=10.0), actions)
+    schedule = Schedule(1, 9.0, ClusterSetup(node_timeout_ms=1000, write_rate=10.0), actions)
     with closing(ClusterRun(schedule)) as run:
-        slots = {key_slot(b"write-1:%d" % number) for number in range(9)}
-        marked = sum(1 << slot for slot in slots if run.lab.owner(slot).name == "redis-1")
-        run.lab.place.running("redis-4").cluster.unclaimed = marked  # as late pings do
+
+        def mark(action):
+            if action.do == "kill":  # as late pings do
+                run.lab.place.running("redis-4").cluster.unclaimed = sum(1 << n for n in SLOTS)
+
+        report = run.run(mark)
+    assert report.is_good == were_moved, report.failures
+    assert {each.reason for each in report.lost} == {"stale claim" if were_moved else "unexplained"}
+
+
+def test_a_broken_move_is_no_excuse_for_a_key_that_migrate_has_destroyed(monkeypatch):
+    actions = (
+        Action(1.0, "cut", "redis-1", "redis-2"),
+        Action(1.0, "reshard", "redis-2", options={"slots": SLOTS[:1], "timeout": 0.5}),
+    )
+    schedule = Schedule(7, 2.0, ClusterSetup(node_timeout_ms=5000, write_rate=10.0), actions)
+    report = carry_out(schedule)
+    assert (report.failures, report.lost) == ((), ())
+    migrate_deletes_its_keys_after_a_failed_transfer(monkeypatch)
+    report = carry_out(schedule)
+    (lost,) = report.lost
+    assert lost.reason == "unexplained"
+    assert report.failures[0].what == f"redis-1 drops {lost.key}, which MIGRATE has not delivered"
+
+
+def test_a_fault_strikes_in_the_middle_of_a_slow_move():
+    actions = (
+        Action(1.0, "delay", "redis-1", "redis-2", seconds=0.2),
+        Action(1.0, "reshard", "redis-2", options={"slots": SLOTS, "timeout": 1.0}),
+        Action(1.5, "cut", "redis-1", "redis-2"),
+    )
+    schedule = Schedule(7, 3.0, ClusterSetup(node_timeout_ms=5000, write_rate=10.0), actions)
+    with closing(ClusterRun(schedule)) as run:
         report = run.run()
-    assert report.is_good, report.failures
-    assert {each.reason for each in report.lost} == {"stale claim"}
+        assert run.refused == 1
+    assert (report.failures, report.lost) == ((), ())

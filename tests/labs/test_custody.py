@@ -5,16 +5,18 @@ from contextlib import closing
 import pytest
 
 from redislab.chaos.clusterrun import ClusterRun
-from redislab.chaos.custody import Custody, Holding
+from redislab.chaos.custody import Custody, Holding, Removal
 from redislab.chaos.schedule import Action, ClusterSetup, Schedule, Setup
 from redislab.chaos.sentinelrun import SentinelRun
+
+CLAIM = Removal("claimed", "two")
 
 
 def holding(letters, **changes):
     """A master that has a key for each letter."""
-    keys = {letter.encode() for letter in letters}
+    values = {letter.encode(): b"1" for letter in letters}
     master = Holding(
-        "one", 1, keys, 0, ("id", 0), is_replica=False, is_durable=True, answers_for=bool
+        "one", 1, values, 0, ("id", 0), is_replica=False, is_durable=True, claim_on={}.get
     )
     return master._replace(**changes)
 
@@ -35,12 +37,11 @@ def told(custody):
     ("before", "after", "expected"),
     [
         ({}, {}, "one drops b and 1 more"),
-        ({}, {"answers_for": b"c".__eq__}, "one drops c"),
-        ({}, {"is_replica": True}, ""),
+        ({}, {"is_replica": True}, "one drops b and 1 more"),
+        ({"is_replica": True}, {}, "one drops b and 1 more"),
         ({}, {"process": 2}, "one starts again without b and 1 more"),
         ({"is_replica": True}, {"process": 2}, "one starts again without b and 1 more"),
-        ({}, {"process": 2, "answers_for": b"c".__eq__}, "one starts again without c"),
-        ({"answers_for": b"c".__eq__}, {"process": 2}, "one starts again without b and 1 more"),
+        ({}, {"process": 2, "claim_on": {b"b": CLAIM}.get}, "one starts again without c"),
         ({"is_durable": False}, {"process": 2}, ""),
     ],
 )
@@ -77,11 +78,46 @@ def test_a_replica_may_lag_but_not_differ():
     assert told(custody) == "one and two are at offset 9 of one history, but differ in b"
 
 
-def test_it_remembers_when_a_key_was_away():
+def test_a_lagging_replica_is_compared_with_what_its_master_had_then():
+    custody = Custody([])
+    custody.look(1, [holding("ab", place=("id", 9))])
+    later = holding("abc", place=("id", 12))
+    custody.look(2, [later, holding("a", name="two", place=("id", 9), is_replica=True)])
+    assert told(custody) == "one and two are at offset 9 of one history, but differ in b"
+
+
+def test_a_full_resync_may_remove_keys_but_not_change_values():
     custody = filled(is_replica=True)
-    for time, letters in [(4, "a"), (6, "ab"), (8, "a")]:
-        custody.look(time, [holding(letters, is_replica=True)])
-    assert [time for time in range(10) if custody.dropped("one", "b", before=time)] == [5, 6, 9]
+    custody.look(4, [holding("ab", is_replica=True, place=("new", 0))], resynced="one")
+    assert not custody.failures
+    assert custody.copies[b"c"][0].removal == Removal("resync", history="new")
+    changed = holding("", values={b"a": b"2"}, is_replica=True, place=("newer", 0))
+    custody.look(5, [changed], resynced="one")
+    assert told(custody) == "one has b'2' in a, which was set to b'1'"
+
+
+@pytest.mark.parametrize(
+    ("clocks", "expected"),
+    [
+        ([1, 2, 3, 4, 5], "one starts again without a"),
+        ([1, 2, None, None, 5], ""),  # paused
+        ([1, 2, -37, -36, -35], ""),  # set back
+    ],
+)
+def test_a_power_failure_takes_only_keys_that_there_was_no_time_to_sync(clocks, expected):
+    custody = Custody([])
+    for time, clock in enumerate(clocks, 1):
+        custody.look(time, [holding("a", clock=clock)])
+    custody.power_off("one")
+    custody.look(6, [holding("", process=2)])
+    assert told(custody) == expected
+
+
+def test_a_server_may_not_stay_without_an_append_only_file():
+    custody = Custody([])
+    for time in range(9):
+        custody.look(time, [holding("a", clock=time, is_durable=False)])
+    assert told(custody) == "one has had no append-only file for 5 s"
 
 
 @pytest.mark.parametrize(

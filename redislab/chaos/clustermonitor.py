@@ -1,0 +1,282 @@
+"""Watch the nodes of a cluster in `sim`: when a master may write or delete, and who may win.
+
+- A master accepts writes only for slots that it serves or imports, and no new key for one that it
+  is migrating. It accepts none once it has been cut off from most masters for longer than the node
+  timeout allows, none while it hands over to a replica, and none in the 2 s after it has started.
+- A master deletes a key only if MIGRATE has delivered that key to another node, or if it has lost
+  the slot to a claim with a greater epoch.
+- No node lets an older claim take a slot from a newer one.
+- A node is marked as failed only on the reports of most masters.
+- A replica stands only if its master has failed and its data are recent, or in a manual failover.
+  It waits a second for each sibling that has more data, and in a manual failover until it has the
+  whole stream. It wins only with the votes of most masters.
+- Only a master with slots votes, only in an epoch that the candidate has asked for, not for a stale
+  configuration, and not for a second replica of the same master within two node timeouts.
+
+The rules are stated here again, so that the checks do not trust the code that they check.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import Any
+
+from redislab.chaos.checks import Failure
+from redislab.chaos.custody import Removal
+from redislab.chaos.monitor import Monitor
+from redislab.cluster.model import Cluster, Member
+from redislab.cluster.node import ClusterNode
+from redislab.cluster.slots import key_slot, lowest
+from redislab.worlds.base import LogLine
+
+_DELAYED = re.compile(r"Start of election delayed for (\d+) milliseconds")
+_STANDS = re.compile(r"Starting a failover election for epoch (\d+)")
+_VOTED = re.compile(r"Failover auth granted to (\w{40}) for epoch (\d+)")
+_FAILING = re.compile(r"Marking node (\w{40}) as failing")
+_PAUSED_AT = re.compile(r"replication offset for paused master manual failover: (\d+)")
+_DELAY_MS, _RANK_MS = 500, 1000
+# A little less than the 5 s and 2 s of Redis, whose timers begin just before we see them.
+_HANDOVER_SECONDS, _START_SECONDS = 4.9, 1.8
+# A source deletes a key as soon as it runs and has the reply, which a slow link holds up.
+_REPLY_SECONDS = 0.5
+# A master pings after half a timeout and suspects after a whole one. The rest is for its timer, a
+# drifting clock, and messages that were still under way on a slow link.
+_MINORITY_TIMEOUTS, _MINORITY_SECONDS = 2.0, 3.5
+
+
+class ClusterMonitor(Monitor):
+    """Watches the nodes of one cluster.
+
+    Attributes:
+        moved: the slots that anybody has begun to migrate, as a set of bits.
+    """
+
+    def __init__(self, lab: Any, failures: list[Failure]) -> None:
+        self.moved = 0
+        # Per node: its process, its marks of unclaimed slots, and each master's slots and epoch.
+        self._views: dict[str, tuple[ClusterNode, int, dict[Member, tuple[int, int]]]] = {}
+        self._minority_since: dict[str, float] = {}
+        self._attempts: dict[str, list[int]] = {}  # the epochs in which each node ID has stood
+        self._requests: dict[tuple[str, int], tuple[int, int]] = {}  # its slots and their epoch
+        self._votes: dict[str, set[tuple[int, str]]] = {}  # for each node ID: epoch and voter
+        self._voted_at: dict[tuple[ClusterNode, str], float] = {}  # by voter and failed master
+        self._paused_at: dict[str, int] = {}  # the offset that each replica has to reach
+        self._handovers: dict[ClusterNode, float] = {}  # since when a master holds writes back
+        self._were_replicas: set[ClusterNode] = set()
+        super().__init__(lab, failures)
+
+    def look(self) -> None:
+        """Check all nodes as they are now."""
+        super().look()
+        nodes = self.servers()
+        cuts = set(self.lab.cuts)
+        for name, node in nodes.items():
+            self._check_view(name, node)
+            if node.cluster.myself.is_replica:
+                self._were_replicas.add(node)
+            if self._is_in_minority(name, node, cuts):
+                self._minority_since.setdefault(name, self.lab.now)
+            else:
+                self._minority_since.pop(name, None)
+        for name in self._minority_since.keys() - nodes.keys():
+            del self._minority_since[name]
+
+    # -- writes ----------------------------------------------------------------------------------
+
+    def _check_write(self, name: str, node: ClusterNode, key: bytes) -> None:
+        cluster, slot, accepts = node.cluster, key_slot(key), f"accepts {key.decode()}"
+        if cluster.owners[slot] is not cluster.myself:
+            if slot not in cluster.importing:
+                self.fail(name, "slot", f"{accepts} in slot {slot}, which it does not serve")
+        elif slot in cluster.migrating and key not in self.custody.accounts[name].copies:
+            self.fail(name, "slot", f"{accepts}, a new key in slot {slot}, which it is migrating")
+        apart = self.lab.now - self._minority_since.get(name, self.lab.now)
+        if apart > _MINORITY_TIMEOUTS * _timeout(node) + _MINORITY_SECONDS:
+            self.fail(name, "minority", f"{accepts} after {apart:.1f} s in a minority")
+        if node not in self._were_replicas and 0 <= node.clock() - node.started < _START_SECONDS:
+            self.fail(name, "start", f"{accepts} before it can know whether it was replaced")
+        if 0 <= node.clock() - self._handovers.get(node, float("inf")) < _HANDOVER_SECONDS:
+            self.fail(name, "handover", f"{accepts} while it hands over to a replica")
+
+    def _is_in_minority(self, name: str, node: ClusterNode, cuts: set[tuple[str, str]]) -> bool:
+        """Whether a master that runs on time gets no news of most masters, not even by gossip."""
+        if not node.cluster.myself.is_master or not self._is_awake(name, node):
+            return False
+        if node.clock() < self.custody.accounts[name].clock:
+            return False
+        heard = [name]
+        others = [each for each in self.lab.nodes if self.lab.place.state(each) == "running"]
+        for near in heard:
+            heard += [far for far in others if far not in heard and (far, near) not in cuts]
+        voters = _voters(node.cluster)
+        reached = sum(
+            each is node.cluster.myself or self._names.get(each.port) in heard for each in voters
+        )
+        return reached <= len(voters) // 2
+
+    # -- deletions -------------------------------------------------------------------------------
+
+    def _deletion(self, name: str, node: ClusterNode, key: bytes) -> Removal | None:
+        account = self.custody.accounts[name]
+        copy = account.copies.get(key)
+        if copy is not None and copy.sent_to is not None:
+            target, uptime = copy.sent_to
+            if target.removal is None or account.uptime - uptime <= _REPLY_SECONDS:
+                return Removal("migrated", target.node)
+        return self._claim_on(name, node, key)
+
+    def _claim_on(self, name: str, node: ClusterNode, key: bytes) -> Removal | None:
+        cluster, slot = node.cluster, key_slot(key)
+        owner = cluster.owners[slot]
+        if owner is None or owner is cluster.myself or slot in cluster.importing:
+            return None
+        claimant = self._names[owner.port]
+        if owner.config_epoch <= cluster.myself.config_epoch:
+            _, unclaimed, _ = self._views.get(name, (node, 0, {}))
+            return (
+                Removal("stale claim", claimant) if (unclaimed & self.moved) >> slot & 1 else None
+            )
+        if cluster.migrating.get(slot) is owner:
+            return None  # the move was closed while the source still had this key
+        return Removal("claimed", claimant, self.custody.accounts[claimant].last.place[0])
+
+    def _why_not(self, name: str, node: ClusterNode, key: bytes) -> str:
+        cluster, slot = node.cluster, key_slot(key)
+        if slot in cluster.migrating or slot in cluster.importing:
+            return ", which MIGRATE has not delivered"
+        if cluster.owners[slot] is not cluster.myself:
+            return " for a claim that is not newer than its own"
+        return ""
+
+    def _was_moved(self, key: bytes) -> bool:
+        return bool(self.moved >> key_slot(key) & 1)
+
+    def _is_stranded(self, name: str, key: bytes) -> bool:
+        cluster = self.lab.place.running(name).cluster
+        return cluster.owners[key_slot(key)] is not cluster.my_master
+
+    # -- claims ----------------------------------------------------------------------------------
+
+    def _check_view(self, name: str, node: ClusterNode) -> None:
+        """Check that no slot has gone to an older claim since the last look.
+
+        SETSLOT needs no epoch, so slots that were moved are left to the check of deletions.
+        """
+        cluster = node.cluster
+        view = {each: (each.slots, each.config_epoch) for each in _voters(cluster)}
+        process, unclaimed, before = self._views.get(name, (node, 0, view))
+        self._views[name] = (node, cluster.unclaimed, view)
+        if process is not node or before == view:
+            return
+        for old, (slots, epoch) in before.items():
+            if not old.is_master and old is not cluster.myself:
+                continue  # it has given up its slots
+            for new in view:
+                taken = slots & new.slots & ~self.moved & ~unclaimed
+                if taken and new is not old and new.config_epoch < epoch:
+                    what = f"lets a claim of epoch {new.config_epoch} take slot {lowest(taken)}"
+                    self.fail(name, "claim", f"{what} from one of epoch {epoch}")
+
+    # -- elections -------------------------------------------------------------------------------
+
+    def _line(self, name: str, line: LogLine) -> None:
+        super()._line(name, line)
+        node, text = self.lab.place.running(name), line.text
+        if node is None:
+            return
+        if found := _DELAYED.search(text):
+            self._check_delay(name, node, int(found[1]))
+        elif found := _STANDS.search(text):
+            self._check_candidate(name, node, int(found[1]))
+        elif found := _VOTED.search(text):
+            self._check_vote(name, node, found[1], int(found[2]))
+        elif "Failover election won" in text:
+            self._check_win(name, node.cluster)
+        elif found := _FAILING.search(text):
+            self._check_failing(name, node.cluster, node.cluster.members[found[1]])
+        else:
+            self._follow_handover(name, node, text)
+
+    def _check_delay(self, name: str, node: ClusterNode, delay_ms: int) -> None:
+        cluster, offset = node.cluster, node.stream_offset()
+        master = cluster.myself.master
+        if cluster.handover.ends or master is None:
+            return
+        ahead = sum(each is not cluster.myself and each.offset > offset for each in master.replicas)
+        if delay_ms < _DELAY_MS + ahead * _RANK_MS:
+            what = f"stands for election after {delay_ms} ms, with {ahead} better replicas"
+            self.fail(name, "rank", what)
+
+    def _check_candidate(self, name: str, node: ClusterNode, epoch: int) -> None:
+        cluster, config = node.cluster, node.config
+        master = cluster.my_master
+        self._attempts.setdefault(cluster.myself.name, [0]).append(epoch)
+        self._requests[cluster.myself.name, epoch] = (master.slots, master.config_epoch)
+        if cluster.handover.ends:
+            return
+        if not master.has_failed:
+            self.fail(name, "stands", f"stands in epoch {epoch}, though its master has not failed")
+        factor, silence = config.cluster_replica_validity_factor, node.silence_ms() / 1000
+        if factor and silence > config.repl_ping_replica_period + (factor + 1) * _timeout(node):
+            self.fail(name, "stands", f"stands in epoch {epoch} with data that are too old")
+
+    def _check_vote(self, name: str, node: ClusterNode, candidate: str, epoch: int) -> None:
+        cluster = node.cluster
+        self._votes.setdefault(candidate, set()).add((epoch, name))
+        member = cluster.members[candidate]
+        votes = f"votes for {self._names[member.port]} in epoch {epoch}"
+        if cluster.myself not in _voters(cluster):
+            self.fail(name, "voter", f"{votes}, but is no master with slots")
+        if epoch not in self._attempts.get(candidate, ()):
+            self.fail(name, "epoch", f"{votes}, in which that node does not stand")
+        slots, config_epoch = self._requests.get((candidate, epoch), (0, 0))
+        claimed = slots & ~cluster.unclaimed
+        if any(
+            each.slots & claimed and each.config_epoch > config_epoch for each in _voters(cluster)
+        ):
+            self.fail(name, "stale", f"{votes}, whose configuration is stale")
+        if member.master is None:
+            self.fail(name, "candidate", f"{votes}, which it does not know as a replica")
+            return
+        about = (node, member.master.name)
+        waited = node.clock() - self._voted_at.get(about, float("-inf"))
+        self._voted_at[about] = node.clock()
+        if waited < 2 * _timeout(node) - 0.01:
+            self.fail(name, "again", f"{votes}, {waited:.1f} s after a vote about the same master")
+
+    def _check_win(self, name: str, cluster: Cluster) -> None:
+        # Redis also counts late votes for the previous attempt that arrive before the next begins.
+        *_, previous, epoch = [0, *self._attempts.get(cluster.myself.name, [0])]
+        cast = self._votes.pop(cluster.myself.name, set())
+        votes, voters = sum(each >= previous for each, _ in cast), len(_voters(cluster))
+        if votes <= voters // 2:
+            self.fail(name, "majority", f"wins epoch {epoch} with {votes} of {voters} votes")
+
+    def _check_failing(self, name: str, cluster: Cluster, member: Member) -> None:
+        reports = len(member.reports) + cluster.myself.is_master
+        # The node counts the masters anew only at the end of a turn of its loop.
+        voters = min(len(_voters(cluster)), cluster.size)
+        if reports <= voters // 2:
+            what = f"marks {self._names[member.port]} as failed on {reports} of {voters} reports"
+            self.fail(name, "failing", what)
+
+    def _follow_handover(self, name: str, node: ClusterNode, text: str) -> None:
+        if "Manual failover requested by replica" in text:
+            self._handovers[node] = node.clock()
+        elif "Reconfiguring myself" in text or "Manual failover timed out" in text:
+            self._handovers.pop(node, None)
+        elif found := _PAUSED_AT.search(text):
+            self._paused_at[name] = int(found[1])
+        elif "All master replication stream processed" in text:
+            missing = self._paused_at.get(name, 0) - node.replication.history.offset
+            if missing > 0:
+                what = f"starts a manual failover {missing} bytes behind its master"
+                self.fail(name, "handover", what)
+
+
+def _voters(cluster: Cluster) -> list[Member]:
+    return [each for each in cluster.members.values() if each.slots and each.is_master]
+
+
+def _timeout(node: ClusterNode) -> float:
+    return node.membership.timeout / 1000

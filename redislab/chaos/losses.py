@@ -1,0 +1,105 @@
+"""Explain a lost write from the record of its own copies (`custody.py`).
+
+A fault nearby is no explanation. A write is lost in a known way only if a master held it, and that
+copy ended in one of these:
+
+- asynchronous replication, split brain: the master loaded the data of a successor, or lost the
+  slot to it, and the write had never reached that successor. It is a split brain if the successor
+  was a master already when the write was acknowledged.
+- power failure, process crash: the master restarted without the key, which had just arrived.
+- moved slot: the key's slot was moved, and the key was at neither end of that move. Its master
+  deleted it for a claim with a greater epoch, or inherited it without the slot and still has it.
+- stale claim: the key's slot was moved, and the master deleted the key for an older claim to the
+  slot, which it had marked as unclaimed.
+
+If any server dropped the key without a cause, the loss is unexplained, whatever happened later.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass, replace
+
+from redislab.chaos.custody import Copy, Custody
+from redislab.labs.writer import Lost
+from redislab.server.replication.stream import Encoder
+
+# A write may be preceded by a SELECT, after which a replica can stop.
+_SELECT_BYTES = len(Encoder().select(0))
+
+
+@dataclass(frozen=True, slots=True)
+class Evidence:
+    """The records of a finished run.
+
+    Attributes:
+        custody: of every key.
+        was_moved: whether a key's slot was ever migrated.
+        is_stranded: whether a server holds a key whose slot it does not serve.
+    """
+
+    custody: Custody
+    was_moved: Callable[[bytes], bool]
+    is_stranded: Callable[[str, bytes], bool]
+
+    def explain(self, key: str, acknowledged: float, node: str = "") -> Lost:
+        """Find out how a write was lost.
+
+        Args:
+            key: of the write.
+            acknowledged: when, in seconds of the lab's clock.
+            node: by which server; empty if the client does not know, as behind a proxy.
+        """
+        word = key.encode()
+        copies = self.custody.copies.get(word, [])
+        writers = [each.node for each in copies if each.is_written and each.since <= acknowledged]
+        lost = Lost(key, acknowledged, node or (writers or ["no server"])[-1], "unexplained")
+        if not writers or any(each.removal and each.removal.cause == "dropped" for each in copies):
+            return lost
+        held = [each for each in copies if each.master_since is not None]
+        # A master that serves the key has not lost it, even if clients cannot read it.
+        if any(not each.removal and not self.is_stranded(each.node, word) for each in held):
+            return lost
+        for copy in sorted(held, key=lambda each: each.master_since or 0.0, reverse=True):
+            if (found := self._ending(lost, copy, held)) is not None:
+                return found
+        return lost
+
+    def _ending(self, lost: Lost, copy: Copy, held: list[Copy]) -> Lost | None:
+        """Explain the loss by the end of one copy; None if the write lived on after it."""
+        was_moved = self.was_moved(lost.key.encode())
+        if copy.removal is None:
+            is_inherited = (copy.master_since or 0.0) > copy.since
+            return replace(lost, reason="moved slot") if was_moved and is_inherited else None
+        cause, other, adopted = copy.removal
+        if cause == "power failure" or cause == "process crash":  # noqa: PLR1714 - for mypy
+            return replace(lost, reason=cause, successor=copy.node, since=copy.until)
+        if cause == "stale claim":
+            return replace(lost, reason=cause, successor=other, since=copy.until)
+        if cause == "claimed" and was_moved:
+            moved = replace(lost, reason="moved slot", successor=other, since=copy.until)
+            had_it = any(each.node == other and each.until < copy.until for each in held)
+            return None if had_it else moved
+        if cause in {"claimed", "resync"}:
+            return self._failover(lost, copy, adopted)
+        return None
+
+    def _failover(self, lost: Lost, copy: Copy, adopted: str) -> Lost | None:
+        """Explain the loss by the history that replaced the copy's, if that never had the write."""
+        own = dict(self.custody.lineage(copy.history))
+        theirs = list(self.custody.lineage(adopted))
+        # An old master that was never demoted can win with an ancestor of the copy's history.
+        branch = [each for name, each in theirs if name not in own] or [x for _, x in theirs[:1]]
+        if copy.position is not None:
+            written_in, offset = copy.position
+            forks = [each.fork or 0 for each in branch if each.parent == written_in]
+            if max(forks, default=0) > offset + _SELECT_BYTES:
+                return None
+        for history in reversed(branch):
+            if history.master_since is None or history.node == copy.node:
+                continue
+            known = replace(lost, successor=history.node, since=history.master_since)
+            if history.master_since <= lost.acknowledged:
+                return replace(known, reason="split brain")
+            return replace(known, reason="asynchronous replication")
+        return None

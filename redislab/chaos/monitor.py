@@ -1,0 +1,218 @@
+"""Watch the data servers of a lab in `sim`: what they store, delete and replicate.
+
+The monitor reads the nodes' state and is called at each change of a key, so it costs no message
+and does not alter the history. It feeds `custody.py`, and checks replication:
+
+- A replica executes no client's write, and deletes only what its master tells it to.
+- A replica resumes a stream only where the master's history and its own are the same.
+- The stream that a replica reads is never malformed.
+- Over a healthy link a replica does not stay behind. Otherwise a master that holds its stream back
+  could pass any loss off as asynchronous replication.
+
+`clustermonitor.py` adds the rules of a cluster.
+"""
+
+from __future__ import annotations
+
+import re
+from functools import partial
+from typing import Any
+
+from redislab.chaos.checks import Failure
+from redislab.chaos.custody import Custody, Holding, Removal
+from redislab.chaos.losses import Evidence
+from redislab.chaos.schedule import REPL_TIMEOUT_S
+from redislab.engine.keyspace import Keyspace
+from redislab.server.node import Node
+from redislab.server.persistence.appendfile import State
+from redislab.worlds.base import LogLine
+
+# Lines at which a server's role or history changes, which cannot wait for the next look.
+_TURNING_POINT = re.compile(
+    r"Setting secondary replication ID|Before turning into a replica|Connecting to MASTER"
+    r"|Loading DB in memory|Master accepted a Partial Resynchronization"
+    r"|Replication backlog created"
+)
+_RESYNCED = "MASTER <-> REPLICA sync: Finished with success"
+_RESUMED = re.compile(r"Master replication ID changed to (\w{40})")
+_MALFORMED = re.compile(r"Protocol error \(|This replica is sending an error to its master")
+# After a fault, TCP may wait that long to retransmit before the replica gives the link up.
+_LAG_SECONDS_MAX = REPL_TIMEOUT_S + 2.0
+
+
+class Monitor:
+    """Watches the servers of one lab.
+
+    Args:
+        lab: in `sim`.
+        failures: the list to which it adds what is wrong.
+
+    Attributes:
+        custody: the record of every key.
+        evidence: explains lost writes from that record.
+    """
+
+    def __init__(self, lab: Any, failures: list[Failure]) -> None:
+        self.lab = lab
+        self.failures = failures
+        self.custody = Custody(failures)
+        self.evidence = Evidence(self.custody, self._was_moved, self._is_stranded)
+        self._observed: dict[str, Node] = {}
+        self._names = {each.port: each.name for each in lab.nodes.values()}
+        self._behind: dict[str, tuple[float, str, int]] = {}  # since when, and which place
+        self._reported: set[tuple[str, str]] = set()
+        lab.place.log_watchers.append(self._line)
+        self.look()
+
+    def look(self) -> None:
+        """Check all servers as they are now."""
+        nodes = self.servers()
+        self.custody.look(self.lab.now, [self._holding(*each) for each in nodes.items()])
+        for name, node in nodes.items():
+            self._check_lag(name, node, nodes)
+
+    def servers(self) -> dict[str, Any]:
+        """The servers that run and have read their files, by name."""
+        return {
+            name: node
+            for name in self.lab.nodes
+            if isinstance(node := self.lab.place.running(name), Node)
+            and node.config.appendonly
+            and not node.persistence.loading.running
+        }
+
+    def fail(self, name: str, rule: str, what: str) -> None:
+        """Report that a server breaks a rule, the first time that it does."""
+        if (name, rule) not in self._reported:
+            self._reported.add((name, rule))
+            self.failures.append(Failure(self.lab.now, f"{name} {what}"))
+
+    # -- what a cluster does differently ---------------------------------------------------------
+
+    def _check_write(self, name: str, node: Any, key: bytes) -> None:
+        """Check that a master may execute a client's write, which is not recorded yet."""
+
+    def _deletion(self, name: str, node: Any, key: bytes) -> Removal | None:
+        """Find the cause for which a master has just deleted a key."""
+        return None
+
+    def _claim_on(self, name: str, node: Any, key: bytes) -> Removal | None:
+        """Find the claim to a key's slot that lets a master delete the key."""
+        return None
+
+    def _was_moved(self, key: bytes) -> bool:
+        return False
+
+    def _is_stranded(self, name: str, key: bytes) -> bool:
+        return False
+
+    # -- keys ------------------------------------------------------------------------------------
+
+    def _holding(self, name: str, node: Node) -> Holding:
+        if self._observed.get(name) is not node:
+            self._observed[name] = node
+            node.engine.observers.append(partial(self._changed, name, node))
+        history = node.replication.history
+        return Holding(
+            name,
+            node.environment.process_id,
+            node.engine.databases[0].values,
+            node.engine.dirty,
+            (history.id, history.offset),
+            node.replication.is_replica,
+            node.persistence.aof.state is State.ON,
+            partial(self._claim_on, name, node),
+            node.persistence.aof.buffered,
+            node.clock() if self._is_awake(name, node) else None,
+        )
+
+    def _is_awake(self, name: str, node: Node) -> bool:
+        return not node.asleep and self.lab.place.state(name) == "running"
+
+    def _changed(self, name: str, node: Node, database: Keyspace, event: bytes, key: bytes) -> None:
+        """Record a change of a key, in the middle of the command that makes it."""
+        if event == b"del":
+            self._deleted(name, node, key)
+        elif event in {b"set", b"restore"} and key in database.values:
+            if node.engine.obeys_master:
+                self.custody.add(self.lab.now, name, key, database.values[key])
+            else:
+                self._received(name, node, key, is_written=event == b"set")
+
+    def _received(self, name: str, node: Node, key: bytes, *, is_written: bool) -> None:
+        custody, replication = self.custody, node.replication
+        if replication.is_replica:
+            self.fail(name, "read-only", f"is a replica, and accepts a write of {key.decode()}")
+        elif is_written:
+            self._check_write(name, node, key)
+        copy = custody.add(self.lab.now, name, key, node.engine.databases[0].values[key])
+        copy.is_written |= is_written
+        if copy.position is None and replication.masterside.feed in node.propagation.sinks:
+            copy.position = (replication.history.id, replication.history.offset)
+        if not is_written:
+            for other in custody.copies[key]:
+                if other is not copy and other.removal is None:
+                    other.sent_to = (copy, custody.accounts[other.node].uptime)
+
+    def _deleted(self, name: str, node: Node, key: bytes) -> None:
+        removal: Removal | None = Removal("replicated")
+        if not node.engine.obeys_master:
+            removal = None if node.replication.is_replica else self._deletion(name, node, key)
+        if removal is None:
+            self.fail(name, "drop", f"drops {key.decode()}{self._why_not(name, node, key)}")
+        self.custody.remove(self.lab.now, name, key, removal or Removal("dropped"))
+
+    def _why_not(self, name: str, node: Any, key: bytes) -> str:
+        """A clause that says what is wrong with a deletion, if there is more to say."""
+        return ""
+
+    # -- replication -----------------------------------------------------------------------------
+
+    def _line(self, name: str, line: LogLine) -> None:
+        text = line.text
+        if _MALFORMED.search(text):
+            self.fail(name, "stream", "reads a malformed replication stream")
+        elif resumed := _RESUMED.search(text):
+            self._check_resume(name, resumed[1])
+        elif _RESYNCED in text or _TURNING_POINT.search(text):
+            # The others come first, so that a master's history is known before its replica's.
+            nodes = sorted(self.servers().items(), key=lambda each: each[0] == name)
+            seen = [self._holding(*each) for each in nodes]
+            self.custody.look(line.time, seen, resynced=name if _RESYNCED in text else "")
+
+    def _check_resume(self, name: str, replication_id: str) -> None:
+        """Check a partial resynchronization with a master that has another replication ID."""
+        node = self.lab.place.running(name)
+        if node is None:
+            return
+        own, new = node.replication.history, self.custody.histories.get(replication_id)
+        if new is None or new.parent != own.id or new.fork is None:
+            self.fail(name, "resume", "resumes the stream of a history that is not its own")
+        elif own.offset > new.fork:
+            what = f"resumes at offset {own.offset}, but {new.node} left that history at {new.fork}"
+            self.fail(name, "resume", what)
+
+    def _check_lag(self, name: str, node: Node, nodes: dict[str, Any]) -> None:
+        side, own = node.replication.replicaside, node.replication.history
+        master = self._names.get(side.master[1], "") if side.master and side.connected else ""
+        behind = self._behind.pop(name, None)
+        if master not in nodes or nodes[master].replication.history.id != own.id:
+            return
+        goal = nodes[master].replication.history.offset
+        if own.offset >= goal or not self._is_healthy({name: node, master: nodes[master]}):
+            return
+        if behind is None or behind[1] != own.id or own.offset >= behind[2]:
+            behind = (self.lab.now, own.id, goal)
+        self._behind[name] = behind
+        if self.lab.now - behind[0] > _LAG_SECONDS_MAX:
+            what = f"is more than {_LAG_SECONDS_MAX:g} s behind {master} on a healthy link"
+            self.fail(name, "lag", what)
+
+    def _is_healthy(self, pair: dict[str, Node]) -> bool:
+        """Whether two servers run on time, and nothing cuts or delays the link between them."""
+        if any({a, b} == pair.keys() for a, b, *_ in (*self.lab.cuts, *self.lab.delays)):
+            return False
+        return all(
+            self._is_awake(name, node) and node.clock() >= self.custody.accounts[name].clock
+            for name, node in pair.items()
+        )

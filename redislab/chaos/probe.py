@@ -1,0 +1,95 @@
+"""A client in `sim` that writes to each master in turn and checks what WAIT answers.
+
+It lives on the observer's host, which no fault cuts off. So it also writes to masters that the
+other clients cannot reach, which is where histories diverge and a minority must refuse writes.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from itertools import count
+from typing import Any
+
+import redis
+from redis.asyncio.retry import Retry
+from redis.backoff import NoBackoff
+
+from redislab.chaos.monitor import Monitor
+from redislab.cluster.node import ClusterNode
+from redislab.cluster.slots import key_slot
+from redislab.worlds.base import OBSERVER
+from redislab.worlds.tasks import end_task
+
+_WAIT_MS = 200
+_TIMEOUT_SECONDS = 0.5
+_KEYS_TRIED_MAX = 100  # to find one in a master's slots
+
+
+class Probe:
+    """Sends SET and WAIT until it is stopped.
+
+    Args:
+        monitor: knows which servers have had a key, and takes the failures.
+        rate: writes a second.
+        replicas: how many each WAIT asks for at most.
+    """
+
+    def __init__(self, monitor: Monitor, *, rate: float, replicas: int) -> None:
+        self._monitor = monitor
+        self._lab = monitor.lab
+        self._rate = rate
+        self._replicas = max(1, replicas)
+        self._numbers = count()
+        self._clients: dict[str, Any] = {}
+        self._task: asyncio.Task[None] = self._lab.run(self._start())
+
+    def stop(self) -> None:
+        """Write no more."""
+        self._lab.run(self._stop())
+
+    async def _start(self) -> asyncio.Task[None]:
+        return asyncio.get_running_loop().create_task(self._run(), name="probe")
+
+    async def _stop(self) -> None:
+        if self._task.done():
+            self._task.result()  # a probe that has crashed must not pass for a quiet one
+        await end_task(self._task)
+        for client in self._clients.values():
+            await client.aclose()
+
+    async def _run(self) -> None:
+        for turn in count():
+            await asyncio.sleep(1 / self._rate)
+            servers = self._monitor.servers()
+            masters = [name for name, node in servers.items() if not node.replication.is_replica]
+            if masters:
+                lap, place = divmod(turn, len(masters))
+                name = masters[place]
+                with contextlib.suppress(redis.RedisError, OSError):
+                    await self._write(name, servers[name], 1 + lap % self._replicas)
+
+    async def _write(self, name: str, node: Any, wanted: int) -> None:
+        key = self._key_for(node)
+        if key is None:
+            return
+        if name not in self._clients:
+            self._clients[name] = self._lab.place.async_client(
+                name, OBSERVER, socket_timeout=_TIMEOUT_SECONDS, retry=Retry(NoBackoff(), 0)
+            )
+        async with self._clients[name].pipeline(transaction=False) as pipe:
+            _, claimed = await pipe.set(key, 1).wait(wanted, _WAIT_MS).execute()
+        copies = self._monitor.custody.copies.get(key, [])
+        # Without a backlog the write has no offset to wait for, in Redis either.
+        if any(each.position for each in copies):
+            have = len({each.node for each in copies} - {name})
+            if claimed > have:
+                what = f"answers WAIT with {claimed}, but {have} replicas have {key.decode()}"
+                self._monitor.fail(name, "wait", what)
+
+    def _key_for(self, node: Any) -> bytes | None:
+        for _ in range(_KEYS_TRIED_MAX):
+            key = b"probe:%d" % next(self._numbers)
+            if not isinstance(node, ClusterNode) or node.cluster.myself.slots >> key_slot(key) & 1:
+                return key
+        return None

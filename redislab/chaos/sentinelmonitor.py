@@ -1,0 +1,111 @@
+"""Watch the Sentinels of a lab in `sim`, for each master that they monitor.
+
+It applies the rules of `checks.py`, and those that need all logs in their true order:
+
+- A master is objectively down only if a quorum of Sentinels has seen it down.
+- A leader has the votes of most Sentinels, and of at least the quorum.
+- A server is promoted only after a leader has selected it.
+"""
+
+from __future__ import annotations
+
+from typing import Any
+
+from redislab.chaos.checks import Checks, Failure
+from redislab.chaos.schedule import Setup
+from redislab.chaos.sights import sight
+from redislab.labs.sentinelstate import log_event
+from redislab.sentinel.model import SentinelState
+from redislab.worlds.base import LogLine
+
+
+class SentinelMonitor:
+    """Watches the Sentinels of one lab.
+
+    Args:
+        lab: in `sim`.
+        setup: of the lab.
+        checks: for each master, by the name under which it is monitored.
+        failures: the list to which it adds what is wrong.
+    """
+
+    def __init__(
+        self, lab: Any, setup: Setup, checks: dict[str, Checks], failures: list[Failure]
+    ) -> None:
+        self._lab = lab
+        self._setup = setup
+        self._checks = checks
+        self._failures = failures
+        self._watchers = setup.watchers
+        self._votes: dict[tuple[str, str, int], set[str]] = {}  # by master, candidate and epoch
+        self._seen_down: dict[str, set[str]] = {}  # who has ever seen each address down
+        self._selected: set[str] = set()
+        lab.place.log_watchers.append(self._line)
+
+    def ended(self, name: str) -> None:
+        """Record that a node has only its files when it comes back."""
+        for checks in self._checks.values():
+            checks.ended(name)
+
+    def look(self) -> None:
+        """Check the Sentinels as they are now."""
+        nodes = {name: self._lab.place.running(name) for name in self._watchers}
+        states = {name: node.state for name, node in nodes.items() if node is not None}
+        for service, checks in self._checks.items():
+            seen = [sight(name, each, each.masters[service]) for name, each in states.items()]
+            checks.look(self._lab.now, seen)
+
+    def _line(self, name: str, line: LogLine) -> None:
+        if name not in self._watchers:
+            handle = self._lab.nodes[name]
+            is_selected = f"{handle.host}:{handle.port}" in self._selected
+            if "MASTER MODE enabled" in line.text and not is_selected:
+                self._fail(f"{name} is promoted, though no leader has selected it")
+            return
+        event, node = log_event(name, line), self._lab.place.running(name)
+        if event is None or node is None:
+            return
+        if event.kind == "+vote-for-leader":
+            self._count_vote(name, node.state)
+            return
+        words = event.detail.split()
+        for service in [each for each in self._checks if each in words] or self._checks:
+            self._checks[service].line(name, line)
+        if event.kind == "+selected-slave":
+            self._selected.add(words[1])
+            checks = self._checks[words[words.index("@") + 1]]
+            checks.choice(line.time, name, event.detail, node.state, node.now_ms())
+        elif event.kind == "+elected-leader":
+            self._check_leader(name, node.state, words[1])
+        elif event.kind == "+sdown":
+            self._seen_down.setdefault(f"{words[2]}:{words[3]}", set()).add(name)
+        elif event.kind == "+odown":
+            self._check_quorum(name, node.state, words[1])
+
+    def _count_vote(self, name: str, state: SentinelState) -> None:
+        """Read a vote from the state, because its log line does not name the master."""
+        for service, checks in self._checks.items():
+            master = state.masters[service]
+            if master.leader:
+                checks.vote(self._lab.now, name, master.leader, master.leader_epoch)
+                key = (service, master.leader, master.leader_epoch)
+                self._votes.setdefault(key, set()).add(name)
+
+    def _check_leader(self, name: str, state: SentinelState, service: str) -> None:
+        # A candidate that hears of a later epoch asks for votes in that one, as in Redis.
+        epochs = (state.masters[service].failover_epoch, state.current_epoch)
+        votes = len(set().union(*(self._votes.get((service, state.my_id, e), ()) for e in epochs)))
+        needed = max(self._setup.sentinels // 2 + 1, self._setup.quorum)
+        if votes < needed:
+            self._fail(f"{name} leads epoch {epochs[0]} with {votes} votes, and needs {needed}")
+
+    def _check_quorum(self, name: str, state: SentinelState, service: str) -> None:
+        master = state.masters[service]
+        agree = 1 + sum(peer.master_down for peer in master.peers.values())
+        agree = min(agree, len(self._seen_down.get(str(master.address), ())))
+        if agree < self._setup.quorum:
+            what = f"{name} takes {master.address} for objectively down, with {agree} Sentinels"
+            self._fail(f"{what} and a quorum of {self._setup.quorum}")
+
+    def _fail(self, what: str) -> None:
+        self._failures.append(Failure(self._lab.now, what))

@@ -1,0 +1,175 @@
+"""Classic bugs, each planted into the real node code with `monkeypatch` for one test.
+
+To add one, write a function that plants it and decorate it with `bug`. Any seed will do at first:
+the test searches further ones, and warns with the seed to record.
+"""
+
+from collections.abc import Callable
+from typing import NamedTuple
+
+from redislab.cluster import claims, election, state
+from redislab.cluster import votes as cluster_votes
+from redislab.cluster.model import Cluster
+from redislab.cluster.node import ClusterNode
+from redislab.sentinel import choosing
+from redislab.sentinel import votes as sentinel_votes
+from redislab.server import migrate
+from redislab.server.persistence.appendfile import AppendOnlyFile
+from redislab.server.replication.apply import Applier
+from redislab.server.replication.backlog import Backlog
+from redislab.server.replication.history import History
+from redislab.server.replication.masterside import MasterSide
+
+
+class Bug(NamedTuple):
+    """A bug, a regular expression for the finding that names it, and where to look first."""
+
+    plant: Callable
+    lab: str
+    seed: int
+    finding: str
+
+
+BUGS = []
+
+
+def bug(finding, **seeds):
+    """Register a bug for each lab that is given a seed."""
+
+    def register(plant):
+        BUGS.extend(Bug(plant, lab, seed, finding) for lab, seed in seeds.items())
+        return plant
+
+    return register
+
+
+# -- replication and persistence -------------------------------------------------------------------
+
+
+@bug(r"resumes at offset \d+, but \S+ left that history", sentinel=1)
+def partial_resync_past_the_fork(monkeypatch):
+    refusal = History.refusal
+
+    def lenient(self, asked_id, asked, replica):
+        return None if asked_id == self.second_id else refusal(self, asked_id, asked, replica)
+
+    monkeypatch.setattr(History, "refusal", lenient)
+
+
+@bug(r"are at offset \d+ of one history, but differ", sentinel=1)
+def partial_resync_skips_the_backlog(monkeypatch):
+    """The replica is counted up to the master's offset, but gets newlines for what it missed."""
+    since = Backlog.since
+    monkeypatch.setattr(Backlog, "since", lambda self, offset: b"\n" * len(since(self, offset)))
+
+
+@bug(r"are at offset \d+ of one history, but differ", stack=1)
+def replica_drops_part_of_the_stream(monkeypatch):
+    run = Applier._run
+
+    def lossy(self, args):
+        if not (args[0].lower() == b"set" and args[1].endswith(b"7")):
+            run(self, args)
+
+    monkeypatch.setattr(Applier, "_run", lossy)
+
+
+@bug(r"answers WAIT with \d, but \d replicas have", sentinel=1)
+def wait_counts_replicas_that_have_not_acknowledged(monkeypatch):
+    monkeypatch.setattr(MasterSide, "acknowledged_by", lambda self, _: len(list(self.online())))
+
+
+@bug(r"starts again without", sentinel=1)
+def append_only_file_is_never_synced(monkeypatch):
+    async def nothing(self, _file):
+        self._syncing = None
+
+    monkeypatch.setattr(AppendOnlyFile, "_sync_in_background", nothing)
+
+
+# -- Sentinel --------------------------------------------------------------------------------------
+
+
+@bug(r"votes for \w+ in epoch \d+, after", sentinel=1, stack=1)
+def sentinel_votes_twice_in_an_epoch(monkeypatch):
+    monkeypatch.setattr(sentinel_votes, "may_vote", lambda _, current, asked: current <= asked)
+
+
+@bug(r"leads epoch \d+ with \d votes, and needs", sentinel=1)
+def sentinel_leads_without_a_majority(monkeypatch):
+    winner = sentinel_votes.winner
+    monkeypatch.setattr(
+        sentinel_votes, "winner", lambda counted, _, quorum: winner(counted, 0, quorum)
+    )
+
+
+@bug(r"promotes \S+, and \S+ is better", sentinel=1)
+def sentinel_promotes_the_replica_with_less_data(monkeypatch):
+    rank = choosing.rank
+    monkeypatch.setattr(choosing, "rank", lambda replica: (replica.offset, rank(replica)))
+
+
+# -- Cluster ---------------------------------------------------------------------------------------
+
+
+@bug(r"drops \S+, which MIGRATE has not delivered", cluster=1)
+def migrate_deletes_its_keys_after_a_failed_transfer(monkeypatch):
+    transfer = migrate._transfer
+
+    async def careless(node, migration, keys, restores):
+        return (await transfer(node, migration, keys, restores))._replace(moved=tuple(keys))
+
+    monkeypatch.setattr(migrate, "_transfer", careless)
+
+
+@bug(r"lets a claim of epoch \d+ take slot|for a claim that is not newer", cluster=1)
+def stale_config_epoch_wins(monkeypatch):
+    judge = claims.judge
+    monkeypatch.setattr(
+        claims, "judge", lambda cluster, claimant, _, slots: judge(cluster, claimant, 2**62, slots)
+    )
+
+
+@bug(r"votes for \w+ in epoch \d+, after", cluster=1)
+def master_votes_twice_in_an_epoch(monkeypatch):
+    refusal = cluster_votes.refusal
+
+    def forgetful(*args, **kwargs):
+        why = refusal(*args, **kwargs)
+        return None if why and why.startswith("already voted") else why
+
+    monkeypatch.setattr(cluster_votes, "refusal", forgetful)
+
+
+@bug(r"wins epoch \d+ with \d of \d votes", cluster=1)
+def replica_wins_without_a_majority(monkeypatch):
+    go_on = election.go_on
+
+    def hasty(membership):
+        with monkeypatch.context() as patch:
+            patch.setattr(Cluster, "majority", 1)
+            go_on(membership)
+
+    monkeypatch.setattr(election, "go_on", hasty)
+
+
+@bug(r"accepts \S+ after \S+ s in a minority", cluster=1)
+def minority_master_keeps_accepting_writes(monkeypatch):
+    judge = state.judge
+
+    def confident(membership):
+        with monkeypatch.context() as patch:
+            patch.setattr(Cluster, "majority", 1)
+            judge(membership)
+
+    monkeypatch.setattr(state, "judge", confident)
+
+
+@bug(r"stands for election after \d+ ms, with \d better replicas", cluster=1)
+def replica_with_less_data_stands_first(monkeypatch):
+    monkeypatch.setattr(election, "rank", lambda _: 0)
+
+
+@bug(r"accepts \S+ while it hands over", cluster=1)
+def master_keeps_writing_in_a_manual_failover(monkeypatch):
+    monkeypatch.setattr(ClusterNode, "hold_writes", lambda *_: None)
