@@ -62,10 +62,10 @@ class ClusterRun(Run):
             config=CONFIG,
             **options,
         )
-        if self._world == "sim":
-            self.lab.place.log_watchers.append(self.checks.line)
 
     def _make_monitor(self) -> Monitor:
+        world: Any = self.lab.place
+        world.log_watchers.append(self.checks.line)
         return ClusterMonitor(self.lab, self.failures)
 
     def _reading(self, host: str) -> tuple[Any, Callable[[str], Awaitable[Any]]]:

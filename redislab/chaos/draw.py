@@ -36,18 +36,26 @@ def draw(seed: int, seconds: float, lab: str = "sentinel") -> Schedule:
         seconds: how long it is to be.
         lab: what it is for, one of `redislab.chaos.schedule.LABS`.
     """
+    artist = _artist(seed, seconds, lab)
+    return Schedule(seed, seconds, artist.setup, tuple(artist.draw()))
+
+
+def incidents(seed: int, seconds: float, lab: str = "sentinel") -> list[tuple[float, str]]:
+    """When each incident of a seed's schedule begins, and its kind, such as "lone_master"."""
+    artist = _artist(seed, seconds, lab)
+    artist.draw()
+    return artist.incidents
+
+
+def _artist(seed: int, seconds: float, lab: str) -> _Artist:
     if lab == "cluster":
         random = Random(f"schedule/{lab}/{seed}")
-        return _drawn(seed, seconds, draw_cluster(random), random)
+        return _Artist(random, draw_cluster(random), seconds)
     random = Random(f"schedule/{seed}")
     setup = draw_setup(random)
     if lab == "stack":
         setup = replace(setup, lab=lab, shards=random.choice((1, 2, 3)), proxies=2)
-    return _drawn(seed, seconds, setup, random)
-
-
-def _drawn(seed: int, seconds: float, setup: Setup | ClusterSetup, random: Random) -> Schedule:
-    return Schedule(seed, seconds, setup, tuple(_Artist(random, setup, seconds).draw()))
+    return _Artist(random, setup, seconds)
 
 
 def draw_setup(random: Random) -> Setup:
@@ -84,6 +92,7 @@ class _Artist:
         self.nodes = setup.nodes
         self.hosts = [*self.nodes, *setup.clients]
         self.actions: list[Action] = []
+        self.incidents: list[tuple[float, str]] = []
         # Until when something is done to a node that would get in the way of something else.
         self._busy: dict[str, float] = {}
 
@@ -114,6 +123,7 @@ class _Artist:
         now = self.random.expovariate(1 / GAP_SECONDS)
         while now < self.seconds:
             _, incident = self.random.choices(kinds, weights)[0]
+            self.incidents.append((now, incident.__name__.lstrip("_")))
             incident(now, min(self.seconds, now + self._span()))
             now += self.random.expovariate(1 / GAP_SECONDS)
         return sorted(self.actions, key=lambda action: action.at)
@@ -235,7 +245,8 @@ class _Artist:
         """Move slots over slow links, and cut those or take a node away in the middle."""
         target = self._shard()[0]
         others = [name for name in self.setup.servers if name != target]
-        strikes = min(end, begin + self.random.uniform(0.0, 2.0))
+        strikes = min(self.seconds, begin + self.random.uniform(0.0, 2.0))
+        end = min(self.seconds, max(end, strikes + MIGRATE_TIMEOUT_SECONDS + 0.5))
         for other in others:
             self._delay(begin, end, target, other, self.random.uniform(0.05, 0.3))
         self._move_slots(begin, target, timeout=MIGRATE_TIMEOUT_SECONDS)

@@ -38,7 +38,9 @@ class SentinelMonitor:
         self._failures = failures
         self._watchers = setup.watchers
         self._votes: dict[tuple[str, str, int], set[str]] = {}  # by master, candidate and epoch
-        self._seen_down: dict[str, set[str]] = {}  # who has ever seen each address down
+        # Who has ever seen each master down. Not by address: as in Redis, what the peers have said
+        # about the old master still counts for some seconds after a switch.
+        self._seen_down: dict[str, set[str]] = {}
         self._selected: set[str] = set()
         lab.place.log_watchers.append(self._line)
 
@@ -77,8 +79,8 @@ class SentinelMonitor:
             checks.choice(line.time, name, event.detail, node.state, node.now_ms())
         elif event.kind == "+elected-leader":
             self._check_leader(name, node.state, words[1])
-        elif event.kind == "+sdown":
-            self._seen_down.setdefault(f"{words[2]}:{words[3]}", set()).add(name)
+        elif event.kind == "+sdown" and words[0] == "master":
+            self._seen_down.setdefault(words[1], set()).add(name)
         elif event.kind == "+odown":
             self._check_quorum(name, node.state, words[1])
 
@@ -102,7 +104,7 @@ class SentinelMonitor:
     def _check_quorum(self, name: str, state: SentinelState, service: str) -> None:
         master = state.masters[service]
         agree = 1 + sum(peer.master_down for peer in master.peers.values())
-        agree = min(agree, len(self._seen_down.get(str(master.address), ())))
+        agree = min(agree, len(self._seen_down.get(service, ())))
         if agree < self._setup.quorum:
             what = f"{name} takes {master.address} for objectively down, with {agree} Sentinels"
             self._fail(f"{what} and a quorum of {self._setup.quorum}")

@@ -114,8 +114,10 @@ class StackRun:
             self._check_nodes()
         self._pass_until(begun + self.schedule.seconds)
         settled = self._settle()
-        for client in (*self.loads, *self._probes):
-            client.stop()
+        for load in self.loads:
+            load.stop()
+        for probe in self._probes:
+            probe.stop()
         reigns = {shard: lab.reigns(shard) for shard in lab.shards}
         lost = list(self._lost(reigns)) if settled is not None else []
         requests = [request for load in self.loads for request in load.requests]

@@ -22,22 +22,30 @@ from redislab.server.replication.masterside import MasterSide
 
 
 class Bug(NamedTuple):
-    """A bug, a regular expression for the finding that names it, and where to look first."""
+    """A bug, and how to find it.
+
+    Attributes:
+        plant: takes a `monkeypatch`.
+        lab, seed: the schedule to try first.
+        finding: a regular expression for the failure that names the bug.
+        incident: further seeds are tried only if their schedules have one of this kind.
+    """
 
     plant: Callable
     lab: str
     seed: int
     finding: str
+    incident: str
 
 
 BUGS = []
 
 
-def bug(finding, **seeds):
+def bug(finding, incident, **seeds):
     """Register a bug for each lab that is given a seed."""
 
     def register(plant):
-        BUGS.extend(Bug(plant, lab, seed, finding) for lab, seed in seeds.items())
+        BUGS.extend(Bug(plant, lab, seed, finding, incident) for lab, seed in seeds.items())
         return plant
 
     return register
@@ -46,7 +54,7 @@ def bug(finding, **seeds):
 # -- replication and persistence -------------------------------------------------------------------
 
 
-@bug(r"resumes at offset \d+, but \S+ left that history", sentinel=1)
+@bug(r"resumes at offset \d+, but \S+ left that history", "lone_master", sentinel=52)
 def partial_resync_past_the_fork(monkeypatch):
     refusal = History.refusal
 
@@ -56,14 +64,14 @@ def partial_resync_past_the_fork(monkeypatch):
     monkeypatch.setattr(History, "refusal", lenient)
 
 
-@bug(r"are at offset \d+ of one history, but differ", sentinel=1)
+@bug(r"are at offset \d+ of one history, but differ", "lagging_failover", sentinel=131)
 def partial_resync_skips_the_backlog(monkeypatch):
     """The replica is counted up to the master's offset, but gets newlines for what it missed."""
     since = Backlog.since
     monkeypatch.setattr(Backlog, "since", lambda self, offset: b"\n" * len(since(self, offset)))
 
 
-@bug(r"are at offset \d+ of one history, but differ", stack=1)
+@bug(r"are at offset \d+ of one history, but differ", "kill", stack=1)
 def replica_drops_part_of_the_stream(monkeypatch):
     run = Applier._run
 
@@ -74,12 +82,12 @@ def replica_drops_part_of_the_stream(monkeypatch):
     monkeypatch.setattr(Applier, "_run", lossy)
 
 
-@bug(r"answers WAIT with \d, but \d replicas have", sentinel=1)
+@bug(r"answers WAIT with \d, but \d replicas have", "lone_master", sentinel=52)
 def wait_counts_replicas_that_have_not_acknowledged(monkeypatch):
     monkeypatch.setattr(MasterSide, "acknowledged_by", lambda self, _: len(list(self.online())))
 
 
-@bug(r"starts again without", sentinel=1)
+@bug(r"starts again without", "power_off", sentinel=1)
 def append_only_file_is_never_synced(monkeypatch):
     async def nothing(self, _file):
         self._syncing = None
@@ -90,12 +98,12 @@ def append_only_file_is_never_synced(monkeypatch):
 # -- Sentinel --------------------------------------------------------------------------------------
 
 
-@bug(r"votes for \w+ in epoch \d+, after", sentinel=1, stack=1)
+@bug(r"votes for \w+ in epoch \d+, after", "rival_sentinels", sentinel=131, stack=717)
 def sentinel_votes_twice_in_an_epoch(monkeypatch):
     monkeypatch.setattr(sentinel_votes, "may_vote", lambda _, current, asked: current <= asked)
 
 
-@bug(r"leads epoch \d+ with \d votes, and needs", sentinel=1)
+@bug(r"leads epoch \d+ with \d votes, and needs", "rival_sentinels", sentinel=179)
 def sentinel_leads_without_a_majority(monkeypatch):
     winner = sentinel_votes.winner
     monkeypatch.setattr(
@@ -103,7 +111,7 @@ def sentinel_leads_without_a_majority(monkeypatch):
     )
 
 
-@bug(r"promotes \S+, and \S+ is better", sentinel=1)
+@bug(r"promotes \S+, and \S+ is better", "lagging_failover", sentinel=179)
 def sentinel_promotes_the_replica_with_less_data(monkeypatch):
     rank = choosing.rank
     monkeypatch.setattr(choosing, "rank", lambda replica: (replica.offset, rank(replica)))
@@ -112,7 +120,7 @@ def sentinel_promotes_the_replica_with_less_data(monkeypatch):
 # -- Cluster ---------------------------------------------------------------------------------------
 
 
-@bug(r"drops \S+, which MIGRATE has not delivered", cluster=1)
+@bug(r"drops \S+, which MIGRATE has not delivered", "troubled_reshard", cluster=706)
 def migrate_deletes_its_keys_after_a_failed_transfer(monkeypatch):
     transfer = migrate._transfer
 
@@ -122,7 +130,11 @@ def migrate_deletes_its_keys_after_a_failed_transfer(monkeypatch):
     monkeypatch.setattr(migrate, "_transfer", careless)
 
 
-@bug(r"lets a claim of epoch \d+ take slot|for a claim that is not newer", cluster=1)
+@bug(
+    r"lets a claim of epoch \d+ take slot|for a claim that is not newer",
+    "lone_master",
+    cluster=1046,
+)
 def stale_config_epoch_wins(monkeypatch):
     judge = claims.judge
     monkeypatch.setattr(
@@ -130,7 +142,7 @@ def stale_config_epoch_wins(monkeypatch):
     )
 
 
-@bug(r"votes for \w+ in epoch \d+, after", cluster=1)
+@bug(r"votes for \w+ in epoch \d+, after", "rival_replicas", cluster=229)
 def master_votes_twice_in_an_epoch(monkeypatch):
     refusal = cluster_votes.refusal
 
@@ -141,7 +153,7 @@ def master_votes_twice_in_an_epoch(monkeypatch):
     monkeypatch.setattr(cluster_votes, "refusal", forgetful)
 
 
-@bug(r"wins epoch \d+ with \d of \d votes", cluster=1)
+@bug(r"wins epoch \d+ with \d of \d votes", "rival_replicas", cluster=442)
 def replica_wins_without_a_majority(monkeypatch):
     go_on = election.go_on
 
@@ -153,7 +165,7 @@ def replica_wins_without_a_majority(monkeypatch):
     monkeypatch.setattr(election, "go_on", hasty)
 
 
-@bug(r"accepts \S+ after \S+ s in a minority", cluster=1)
+@bug(r"accepts \S+ after \S+ s in a minority", "lone_master", cluster=1046)
 def minority_master_keeps_accepting_writes(monkeypatch):
     judge = state.judge
 
@@ -165,11 +177,11 @@ def minority_master_keeps_accepting_writes(monkeypatch):
     monkeypatch.setattr(state, "judge", confident)
 
 
-@bug(r"stands for election after \d+ ms, with \d better replicas", cluster=1)
+@bug(r"stands for election after \d+ ms, with \d better replicas", "lagging_failover", cluster=478)
 def replica_with_less_data_stands_first(monkeypatch):
     monkeypatch.setattr(election, "rank", lambda _: 0)
 
 
-@bug(r"accepts \S+ while it hands over", cluster=1)
+@bug(r"accepts \S+ while it hands over", "lagging_handover", cluster=137)
 def master_keeps_writing_in_a_manual_failover(monkeypatch):
     monkeypatch.setattr(ClusterNode, "hold_writes", lambda *_: None)

@@ -4,15 +4,16 @@ import re
 import warnings
 from contextlib import closing, suppress
 from functools import cache
+from itertools import islice
 
 import pytest
 
 from redislab.chaos.command import RUNS, carry_out
-from redislab.chaos.draw import draw
+from redislab.chaos.draw import draw, incidents
 from tests.chaos.bugs import BUGS
 
 SECONDS = 30.0
-SEEDS_MAX = 80
+SEEDS_MAX = 40
 
 
 class CaughtError(Exception):
@@ -22,17 +23,29 @@ class CaughtError(Exception):
 def catches(bug, seed):
     """Whether the schedule of a seed makes the finding that names the bug."""
     with closing(RUNS[bug.lab](draw(seed, SECONDS, bug.lab))) as run:
+        run_for = run.lab.run_for
 
         def found():
             return any(re.search(bug.finding, each.what) for each in run.failures)
 
-        def stop_if_found(_action):
+        def run_unless_found(seconds):
             if found():
                 raise CaughtError
+            run_for(seconds)
 
+        run.lab.run_for = run_unless_found
         with suppress(CaughtError):
-            run.run(stop_if_found)
+            run.run()
         return found()
+
+
+def candidates(bug):
+    """Yield the recorded seed, then others, because a change to the nodes can shift a history."""
+    yield bug.seed
+    for seed in range(1, 100 * SEEDS_MAX):
+        drawn = incidents(seed, SECONDS, bug.lab)
+        if any(kind == bug.incident and at < SECONDS / 2 for at, kind in drawn):
+            yield seed
 
 
 @cache
@@ -43,12 +56,11 @@ def failures_without_a_bug(lab, seed):
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("bug", BUGS, ids=lambda bug: f"{bug.plant.__name__}-{bug.lab}")
 def test_a_drawn_schedule_catches_the_bug(bug):
-    # Any change to the nodes can shift a seed's history, so other seeds are the fallback.
-    seeds = dict.fromkeys([bug.seed, *range(1, SEEDS_MAX + 1)])
+    seeds = islice(candidates(bug), SEEDS_MAX)
     with pytest.MonkeyPatch.context() as monkeypatch:
         bug.plant(monkeypatch)
         seed = next((each for each in seeds if catches(bug, each)), None)
-    assert seed is not None, f"none of {len(seeds)} schedules finds {bug.finding!r}"
+    assert seed is not None, f"none of {SEEDS_MAX} schedules finds {bug.finding!r}"
     assert failures_without_a_bug(bug.lab, seed) == ()
     if seed != bug.seed:
         with warnings.catch_warnings():

@@ -84,7 +84,7 @@ def test_a_schedule_as_a_program_does_the_same():
 
 def test_what_is_not_needed_to_fail_is_left_out():
     schedule = draw(3, 300.0)
-    needed = random.Random(1).sample(schedule.actions, 3)
+    needed = random.Random(1).sample([each for each in schedule.actions if each.at < 299], 3)
     asked = []
 
     def fails(shorter):
