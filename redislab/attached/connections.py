@@ -17,7 +17,7 @@ import redis
 import redis.asyncio
 
 from redislab.attached.addresses import Access, AddressError
-from redislab.attached.directory import Endpoint, Node
+from redislab.attached.directory import Endpoint, Node, ip_addresses
 from redislab.benchmark.connection import tls_context
 from redislab.benchmark.settings import Tls
 from redislab.labs.talk import Talk
@@ -74,8 +74,10 @@ class Connector:
         username, password = _login(access.username, access.password)
         if node.server.version < (6,):  # which has no users
             username = access.username
+        # Spares the generator a lookup for each connection; of several it tries each itself.
+        numbers = ip_addresses(endpoint.host, endpoint.port)
         return {
-            "host": endpoint.host,
+            "host": numbers[0] if len(numbers) == 1 else endpoint.host,
             "port": endpoint.port,
             "username": username,
             "password": password,

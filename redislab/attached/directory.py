@@ -135,11 +135,16 @@ def endpoints_of(address: Address) -> list[Endpoint]:
     A name with one address is kept, so that it is looked up again after a failover by DNS.
     """
     host, port = address
-    try:
-        rows = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
-    except (OSError, UnicodeError):
-        rows = []  # connecting reports it
-    numbers = sorted(dict.fromkeys(str(row[4][0]) for row in rows), key=lambda each: ":" in each)
+    numbers = ip_addresses(host, port)
     if len(numbers) < 2:
         return [Endpoint.at(address)]
     return [Endpoint(number, port, host) for number in numbers]
+
+
+def ip_addresses(host: str, port: int) -> list[str]:
+    """Look a host up, IPv4 first. An unknown one has none, and connecting reports that."""
+    try:
+        rows = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
+    except (OSError, UnicodeError):
+        return []
+    return sorted(dict.fromkeys(str(row[4][0]) for row in rows), key=lambda each: ":" in each)

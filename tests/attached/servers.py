@@ -116,7 +116,11 @@ class Forwarder:
         with suppress(OSError):
             while True:
                 near = self._listener.accept()[0]
-                far = socket.create_connection(("127.0.0.1", self.target))
+                try:
+                    far = socket.create_connection(("127.0.0.1", self.target))
+                except ConnectionRefusedError:
+                    near.close()
+                    continue
                 self._sockets += [near, far]
                 for way in ((near, far, self._rewrite), (far, near, bytes)):
                     self._threads.append(Thread(target=_pump, args=way, daemon=True))

@@ -11,7 +11,7 @@ import redis
 from redislab import attach
 from redislab.benchmark import ConnectError
 from redislab.worlds.ports import free_port
-from tests.attached.servers import PASSWORD, chain_of, write_some
+from tests.attached.servers import PASSWORD, chain_of, until_online, write_some
 
 pytestmark = [
     pytest.mark.redis,
@@ -140,3 +140,22 @@ def test_a_wrong_key_password_is_reported_without_it(secured):
         with pytest.raises(ValueError, match="cannot set up TLS") as caught:
             attach(address, **options | {"ssl_password": password})
         assert "wr0ng" not in chain_of(caught.value)
+
+
+def test_a_certificate_is_checked_before_an_announced_address_gets_the_password(
+    secured, start, files
+):
+    master, address, options = secured
+    port = free_port()
+    pair = f"tls-cert-file {files.misnamed.crt}", f"tls-key-file {files.misnamed.key}"
+    announce = "replica-announce-ip localhost", f"replica-announce-port {port}"
+    follow = f"replicaof 127.0.0.1 {master.port}"
+    replica = start(f"tls-port {port}", "tls-auth-clients no", *pair, *announce, follow)
+    until_online(master, 1)
+    logins = replica.calls()["auth"]
+    with attach(address, **options) as lab:
+        assert "certificate for another name" in lab.unreachable[f"localhost:{port}"]
+    assert replica.calls()["auth"] == logins
+    present(replica, files.right)
+    with attach(address, **options) as lab:
+        assert len(lab.snapshot().followers) == 1
