@@ -92,6 +92,8 @@ class Engine:
         self.on_expired: Callable[[Keyspace, bytes], None] | None = None
         # Told of a key that was looked for to be read, and is not there (keymiss).
         self.on_missed: Callable[[Keyspace, bytes], None] | None = None
+        # Whether this many more bytes fit under `maxmemory`.
+        self.may_allocate: Callable[[int], bool] = lambda _size: True
         # Called before a database is cleared.
         self.before_clear: Callable[[], object] | None = None
         # Told when all keys of a database, or of all of them, are deleted at once.

@@ -20,6 +20,7 @@ if TYPE_CHECKING:
 
 _NINE = ord("9")
 _INTEGER_DIGITS = 20
+_KEYS_PER_BUCKET_BYTE = 1.618 / 8  # HASHTABLE_MAX_LOAD_FACTOR: a fuller table grows in any case
 
 
 class Ledger:
@@ -30,10 +31,18 @@ class Ledger:
         candidates: the keys that may be evicted; None until eviction first asks for them.
     """
 
-    __slots__ = ("_keys_bytes", "_sizes", "_volatile", "candidates", "total")
+    __slots__ = (
+        "_buckets",
+        "_expiry_buckets",
+        "_keys_bytes",
+        "_sizes",
+        "_volatile",
+        "candidates",
+        "total",
+    )
 
     def __init__(self) -> None:
-        self.total = self._keys_bytes = 0
+        self.total = self._keys_bytes = self._buckets = self._expiry_buckets = 0
         self._sizes: dict[bytes, int] = {}
         self.candidates: KeySampler | None = None
         self._volatile = False
@@ -70,8 +79,14 @@ class Ledger:
                     accessed[key] = uses.of_new_key(used_ms)
             elif accessed.get(key, 0) < used_ms:
                 accessed[key] = used_ms
+        if not unsettled:
+            unsettled.clear()  # an emptied dictionary keeps its table
+        expiring = len(db.expires)
         self._keys_bytes = total
-        self.total = total + tables_bytes(db)
+        self.total = total + DICT_ENTRY * expiring + self._buckets + self._expiry_buckets
+        self._buckets = self._resize(db, self._buckets, len(values))
+        if expiring or self._expiry_buckets:
+            self._expiry_buckets = self._resize(db, self._expiry_buckets, expiring)
 
     def sampler(self, db: Keyspace, *, volatile: bool) -> KeySampler:
         """The keys of a settled database, or those with an expiry, to draw from."""
@@ -80,12 +95,14 @@ class Ledger:
             self._volatile = volatile
         return self.candidates
 
-
-def tables_bytes(db: Keyspace) -> int:
-    """The buckets of a database's two hash tables, and the entries for expiry times."""
-    expiring = len(db.expires)
-    buckets = table_bytes(len(db.values))
-    return buckets + table_bytes(expiring) + DICT_ENTRY * expiring if expiring else buckets
+    def _resize(self, db: Keyspace, buckets: int, keys: int) -> int:
+        """Fit a hash table to its keys, unless growing it would exceed `maxmemory`."""
+        wanted = table_bytes(keys)
+        can_wait = wanted > buckets and keys <= buckets * _KEYS_PER_BUCKET_BYTE
+        if can_wait and not db.engine.may_allocate(wanted):
+            return buckets
+        self.total += wanted - buckets
+        return wanted
 
 
 class KeySampler:

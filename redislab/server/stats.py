@@ -64,6 +64,7 @@ class Stats:
         self._memory = MemoryMeter(node.engine)
         self._buffered = self._buffered_at = 0
         node.engine.before_clear = self.note_peak
+        node.engine.may_allocate = self._may_allocate
         self.called: list[Entry] = []
         for entry in node.entries:
             entry.tell_first_call(self.called)
@@ -137,16 +138,17 @@ class Stats:
         return self._beside_data(self._buffer_bytes()) + self._memory.measure()
 
     def memory_for_limit(self) -> int:
-        """`used_memory` before every command, without a look at every client each time.
+        """What is compared with `maxmemory` before a command.
 
-        Client buffers that were empty can't hold more than the traffic since then.
+        Client buffers that were empty can't hold more than the traffic since then, which saves a
+        look at every client each time.
         """
         traffic = self.node.bytes_in + self.node.bytes_out
         if self._buffered or not 0 <= traffic - self._buffered_at < _BUFFER_SLACK:
             self._buffered, self._buffered_at = self._buffer_bytes(), traffic
         used = self._beside_data(self._buffered) + self._memory.measure()
         self.peak_bytes = max(self.peak_bytes, used)
-        return used
+        return used - self._not_counted()
 
     def note_peak(self) -> None:
         """Raise the peak to the memory in use."""
@@ -180,20 +182,30 @@ class Stats:
         return self._exceeded_s + self.current_eviction_exceeded_s
 
     def _beside_data(self, buffered: int) -> int:
-        """The program, its clients and the replication stream.
-
-        What replicas have not taken counts up to the size of the backlog: evicting keys sends them
-        more, and so would never end.
-        """
+        """The program, its clients and the replication stream."""
         node = self.node
-        kept = node.replication.masterside.buffer_bytes
-        stream = min(kept, node.config.repl_backlog_size) if kept else 0
+        stream = node.replication.masterside.buffer_bytes
         return STARTUP_BYTES + CLIENT_BYTES * len(node.clients) + buffered + stream
 
+    def _not_counted(self) -> int:
+        """What replicas have not taken, beyond the size of the backlog.
+
+        Evicting keys sends them more, so eviction would never end if this counted.
+        """
+        kept = self.node.replication.masterside.buffer_bytes
+        return max(kept - self.node.config.repl_backlog_size, 0) if kept else 0
+
+    def _may_allocate(self, size: int) -> bool:
+        limit = self.node.config.maxmemory
+        if not limit:
+            return True
+        used = self._beside_data(self._buffered) + self._memory.settled - self._not_counted()
+        return used + size <= limit
+
     def overhead(self) -> int:
-        """The part of it that is not data: the program, its clients, the tables of keys."""
+        """The part of it that is not data: all of `_beside_data`, and the tables of keys."""
         keys = sum(len(db) + len(db.expires) for db in self.node.engine.databases)
-        return STARTUP_BYTES + self.client_bytes() + _TABLE_BYTES_PER_KEY * keys
+        return self._beside_data(self._buffer_bytes()) + _TABLE_BYTES_PER_KEY * keys
 
     def client_bytes(self) -> int:
         """What the connections hold."""

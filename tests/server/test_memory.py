@@ -186,6 +186,14 @@ def test_time_above_the_limit_and_eviction_cycles_are_reported(client):
     assert after["total_eviction_exceeded_time"] >= 20
 
 
+def test_the_table_of_keys_does_not_grow_beyond_the_limit(client):
+    for begin in range(0, 16_384, 128):
+        write(client, f"key:{begin}", 128, 1)
+    client.config_set("maxmemory-policy", "allkeys-random", "maxmemory", used(client) + 80_000)
+    write(client, "more", 2, 1)  # twice the buckets would take 131,072 bytes more
+    assert client.dbsize() == 16_386
+
+
 def test_nothing_is_evicted_inside_a_transaction(client):
     write(client, "key", 100)
     with client.pipeline() as transaction:
@@ -249,6 +257,20 @@ def test_count_is_exact_after_a_full_sync(load):
         lab.client(master).eval(EVERY_TYPE, 0, "a")
         lab.run_for(1)
         assert_exact(node_of(lab, replica))
+
+
+def test_the_buffer_of_a_replica_is_used_memory_but_evicts_nothing():
+    with ReplicationLab(replicas=1, config={"maxmemory-policy": "allkeys-random"}) as lab:
+        client = lab.client(lab.master)
+        client.config_set("maxmemory", used(client) + 2 * MB)
+        lab.pause(lab.replicas[0])
+        for _ in range(100):
+            client.set("key", b"x" * 100_000)
+        info = client.info()
+        assert info["used_memory"] > 5 * MB
+        assert info["used_memory"] - info["mem_not_counted_for_evict"] <= info["maxmemory"]
+        assert info["used_memory_dataset"] < 200_000
+        assert info["evicted_keys"] == 0
 
 
 def test_count_is_exact_after_blocked_clients_are_served():

@@ -89,7 +89,7 @@ def _memory(node: Node) -> None:
     node.refresh()
     if not node.config.maxmemory or not node.clients:
         return
-    used = node.stats.used_memory()
+    used = node.stats.memory_for_limit()
     if used > node.config.maxmemory:
         node.log.warning(
             f"WARNING: the new maxmemory value set via CONFIG SET ({node.config.maxmemory}) is "
