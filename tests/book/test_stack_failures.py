@@ -1,6 +1,7 @@
 """The files of lesson 6.2, with real servers, Sentinels and proxies, through their failures."""
 
 import contextlib
+import re
 from pathlib import Path
 
 import pytest
@@ -306,6 +307,29 @@ class TestCheck:
         assert proxy.move(12, "shard-2", 25).ok
         check_passes(proxy, 12)
         check_fails(proxy, 11, "shard-2 may have moved")
+
+
+@pytest.mark.parametrize(("quote", "line_end"), [('"', "\n"), ("'", "\r\n"), ("", "\r\n")])
+def test_the_scripts_read_quoted_servers_and_windows_line_ends(stack, quote, line_end):
+    file = stack.path(11, "nutcracker.yml")
+    text = re.sub(r"(?m)^( +- )(.*)$", rf"\1{quote}\2{quote}", file.read_text())
+    before = text.replace("\n", line_end).encode()
+    file.write_bytes(before)
+    check_passes(stack, 11)
+    stack.point(SENTINELS, "shard-2", 25)
+    until(lambda: stack.run(11, "sync-shards.sh").ok, "sync-shards.sh keeps failing")
+    assert stack.routes(11) == {21, 25, 23}
+    old, new = ("{}:{}".format(*stack.address(server)).encode() for server in (22, 25))
+    assert file.read_bytes() == before.replace(old, new)
+
+
+def test_windows_line_ends_in_sentinels_env_are_named(hosts):
+    hosts.start(11)
+    file = hosts.path(11, "sentinels.env")
+    file.write_bytes(file.read_bytes().replace(b"\n", b"\r\n"))
+    result = hosts.run(11, "sync-shards.sh")
+    assert result.status == 1
+    assert "Windows line ends" in result.output
 
 
 def command_lines(session):

@@ -6,6 +6,9 @@ set -eu
 file=${FILE:-/etc/nutcracker/nutcracker.yml}
 # shellcheck source=sentinels.env
 . "$(dirname "$file")/sentinels.env"
+case $SENTINELS in *"$(printf '\r')"*)
+  echo "sentinels.env has Windows line ends; convert them" >&2; exit 1 ;;
+esac
 # Unlike `redis-cli -a`, this keeps the password out of `ps`.
 export REDISCLI_AUTH="$SENTINEL_PASSWORD"
 total=$(echo "$SENTINELS" | wc -w)

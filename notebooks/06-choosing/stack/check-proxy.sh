@@ -6,7 +6,9 @@
 set -u
 file=${FILE:-/etc/nutcracker/nutcracker.yml}
 fail() { echo "check-proxy.sh: $1" >&2; exit 1; }
-setting() { awk -v key="$1:" '$1 == key { print $2; exit }' "$file" | tr -d \"\'; }
+# YAML allows quotes and Windows line ends; neither is part of a value.
+plain() { tr -d "\"'\r" <"$file"; }
+setting() { plain | awk -v key="$1:" '$1 == key { print $2; exit }'; }
 ask() { timeout 0.5 redis-cli -h "$1" -p "$2" "$3" | head -n 1; }
 
 # Unlike `redis-cli -a`, this keeps the password out of `ps`.
@@ -16,7 +18,7 @@ port=${PORT:-$(setting listen | cut -d: -f2)}
 
 # nutcracker answers PING itself, so ask the servers too, all at once.
 # Both variables hold lines of "<shard> <ip> <port>".
-servers=$(awk '$1 == "-" { split($2, at, ":"); print $3, at[1], at[2] }' "$file")
+servers=$(plain | awk '$1 == "-" { split($2, at, ":"); print $3, at[1], at[2] }')
 up=$(echo "$servers" | while read -r shard ip port; do
   [ "$(ask "$ip" "$port" ROLE)" = master ] && echo "$shard $ip $port" &
 done)

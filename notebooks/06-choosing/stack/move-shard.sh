@@ -22,7 +22,8 @@ flock -w 30 9 || fail 1 "another move is still running"
 trap 'rm -f "$file.new"' EXIT
 cp -p "$file" "$file.new"
 edited=$(awk -v name="$1" -v address="$2:$3:" '
-  $1 == "-" && $3 == name { sub(/[^ ]+:[0-9]+:/, address); found = 1 }
+  { shard = $3; gsub(/["\047\r]/, "", shard) } # without quotes and a Windows line end
+  $1 == "-" && shard == name { sub(/[^ "\047]+:[0-9]+:/, address); found = 1 }
   { print }
   END { exit !found }' "$file") || fail 2 "no shard named $1 in $file"
 

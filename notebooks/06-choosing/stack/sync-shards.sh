@@ -11,7 +11,9 @@ bin=$(dirname "$0")
 exec 8>"$file.sync-lock"
 flock -w 30 8 || { echo "another sync is still running" >&2; exit 1; }
 
-shards=$(awk '$1 == "-" { print $3 }' "$file")
+# YAML allows quotes and Windows line ends; neither is part of a name.
+shards=$(tr -d "\"'\r" <"$file" | awk '$1 == "-" { print $3 }')
+[ -n "$shards" ] || { echo "found no shard in $file" >&2; exit 1; }
 # shellcheck disable=SC2086 # one argument per shard
 masters=$("$bin/ask-sentinels.sh" $shards) || exit 1
 
