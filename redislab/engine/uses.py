@@ -65,15 +65,15 @@ class Uses:
                 counter += 1
         database.accessed[key] = _minute(engine.lru_clock) << 8 | counter
 
-    def last_used_ms(self, database: Keyspace, key: bytes) -> int:
-        """When a key was last used; the present while uses are counted."""
-        last = max(database.accessed.get(key, 0), database.unsettled.get(key, 0))
-        return last if last and not self.counting else self._engine.lru_clock
-
     def idle_ms(self, database: Keyspace, key: bytes) -> int:
-        """For how long a key has not been used, by a clock that shows whole seconds."""
-        seconds = self._engine.lru_clock // 1000 - self.last_used_ms(database, key) // 1000
-        return 1000 * max(seconds, 0)
+        """For how long a key has not been used; 0 while uses are counted.
+
+        As in Redis the clock shows whole seconds, so keys used within one second are equally old.
+        """
+        last = max(database.accessed.get(key, 0), database.unsettled.get(key, 0))
+        if self.counting or not last:
+            return 0
+        return 1000 * max(self._engine.lru_clock // 1000 - last // 1000, 0)
 
     def frequency(self, database: Keyspace, key: bytes) -> int:
         """The counter of a key, from 0 to 255, less one for every `decay_minutes` of rest."""

@@ -144,7 +144,6 @@ class Eviction:
             self.out_of_memory = False
             return True
         node = self.node
-        node.engine.uses.tick()
         limit, used = node.config.maxmemory, node.stats.memory_for_limit() + request_bytes
         self._is_near = 2 * used >= limit
         fits = not limit or used <= limit
@@ -257,4 +256,4 @@ class Eviction:
             return [-db.expires[key] for key in keys]
         if uses.counting:
             return [FREQUENCY_MAX - uses.frequency(db, key) for key in keys]
-        return [-uses.last_used_ms(db, key) for key in keys]
+        return [uses.idle_ms(db, key) for key in keys]

@@ -295,6 +295,7 @@ def _cache_trial(numbers: Numbers, answer: str) -> Verdict:
             for number in range(pages):
                 client.set(f"page:{number}", "x" * 40_000)
                 client.get("page:used")
+                lab.run_for(0.25)  # the LRU clock counts whole seconds
         except redis.AuthenticationError:
             return Verdict(0.0, "It asks for a password, but not for this one.")
         except redis.OutOfMemoryError:

@@ -134,6 +134,17 @@ def test_idle_time_is_known_of_keys_older_than_the_first_question() -> None:
         assert lab.cli("OBJECT IDLETIME old") == "(integer) 0"
 
 
+def test_keys_used_within_one_second_are_equally_old() -> None:
+    with SingleLab(world="sim", config={"maxmemory-policy": "allkeys-lru"}) as lab:
+        client = lab.client()
+        halves = [[f"{half}:{number}" for number in range(200)] for half in ("early", "late")]
+        for keys in halves:
+            lab.run_for(0.3)
+            client.mset(dict.fromkeys(keys, "x" * 1000))
+        client.config_set("maxmemory", client.info("memory")["used_memory"] - 200_000)
+        assert all(70 < client.exists(*keys) < 140 for keys in halves)
+
+
 def test_idle_time_is_known_of_each_key_while_others_are_busy() -> None:
     with SingleLab(world="sim") as lab:
         lab.run_for(0.5)  # away from a step of the clock
