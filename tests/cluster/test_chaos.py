@@ -204,3 +204,27 @@ def test_a_fault_strikes_in_the_middle_of_a_slow_move():
         report = run.run()
         assert run.refused == 1
     assert (report.failures, report.lost) == ((), ())
+
+
+def test_a_key_that_failovers_leave_outside_its_move_is_lost_to_the_moved_slot():
+    slot = SLOTS[0]
+    actions = (
+        *(Action(1.0, "reshard", f"redis-{n}", options={"slots": [slot]}) for n in (2, 1)),
+        Action(2.0, "heal"),
+        Action(2.5, "failover", "redis-4"),
+        Action(3.5, "failover", "redis-5"),
+    )
+    with closing(ClusterRun(Schedule(7, 5.0, ClusterSetup(write_rate=10.0), actions))) as run:
+        lab, moved = run.lab, []
+
+        def leave_a_move_open(action):
+            if action.do == "heal":
+                target = lab.nodes["redis-2"]
+                lab.tell(target, "SETSLOT", slot, "IMPORTING", lab.id_of("redis-1"))
+                lab.tell("redis-1", "SETSLOT", slot, "MIGRATING", lab.id_of(target))
+                moved.extend(lab.tell("redis-1", "GETKEYSINSLOT", slot, 1))
+                lab.client("redis-1").migrate(target.host, target.port, moved, 0, 1000)
+
+        report = run.run(leave_a_move_open)
+    assert report.is_good, report.failures
+    assert [(each.key, each.reason) for each in report.lost] == [(moved[0], "moved slot")]
