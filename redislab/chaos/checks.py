@@ -6,7 +6,7 @@
 - An epoch of the configuration belongs to one master.
 - A replica that is promoted was fit, and the best of those that were, in its leader's eyes.
 
-Two flaws of Sentinel itself are known, and only noted. A Sentinel that hears of a later epoch for
+Three flaws of Sentinel itself are known, and only noted. A Sentinel that hears of a later epoch for
 the address that it has keeps that to itself: it is not in its file before the next change, and a
 Sentinel that ends meanwhile comes back with the earlier one. And say a leader has promoted a
 replica and waits for the others to follow it, when the next election is won by another Sentinel,
@@ -14,7 +14,8 @@ which promotes the old master of the first. The first then hears of a later epoc
 that it still has for its master: it takes over the epoch and goes on, and in the end it names its
 own replica with an epoch in which another one was promoted. A hello of the same epoch changes
 nobody's mind, so both are named until the next failover (`sentinelProcessHelloMessage` of
-Redis 7.0).
+Redis 7.0). Last, a candidate that hears of a later epoch counts the votes of that one, but leads
+with the epoch in which it stood (`sentinelGetLeader`), which may have a leader already.
 
 Whether a replica was fit can be seen in `sim` only, where the leader's state can be read at the
 moment at which it chooses. What it takes is told in Sentinel's documentation; it is written down
@@ -85,6 +86,7 @@ class Checks:
         # Leaders that took over a later epoch while they led; and whom they name with it.
         self._overtaken: dict[tuple[str, int], None] = {}
         self._strays: dict[tuple[int, str], None] = {}
+        self._shared: set[int] = set()  # epochs with a second leader, elected by later votes
 
     # -- lines of logs ---------------------------------------------------------------------------
 
@@ -116,8 +118,14 @@ class Checks:
 
     def _elect(self, time: float, leader: str, epoch: int) -> None:
         before = self.leaders.setdefault(epoch, leader)
-        if before != leader:
-            self._fail(time, f"{leader} is elected in epoch {epoch}, in which {before} was")
+        if before == leader:
+            return
+        what = f"{leader} is elected in epoch {epoch}, in which {before} was"
+        if (later := self._heard.get(leader, 0)) > epoch:
+            self.notes.append(Failure(time, f"{what}, with the votes of epoch {later}"))
+            self._shared.add(epoch)
+        else:
+            self._fail(time, what)
 
     def ended(self, name: str) -> None:
         """A Sentinel has ended, and has only its file when it comes back."""
@@ -143,6 +151,8 @@ class Checks:
     def _hold_master(self, time: float, sight: Sight) -> None:
         """An epoch has one master."""
         epoch, stray = sight.config_epoch, (sight.config_epoch, sight.master)
+        if epoch in self._shared:
+            return
         if (sight.name, epoch) in self._overtaken:
             first = self._masters.get(epoch, (sight.master, ""))
             if first[0] != sight.master and stray not in self._strays:

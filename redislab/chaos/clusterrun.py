@@ -190,6 +190,12 @@ class ClusterRun(Run):
             return f"slots are on their way, or were given up: {now.moving() or orphans}"
         if not now.settled or now.moving() or not _all_reach_all(now):
             return f"not all is well: {_summary(now)}"
+        # A link to a master that has restarted looks up until the replica notices.
+        histories = {each.node.name: each.node.info.get("master_replid") for each in now.members}
+        for each in now.members:
+            own = each.self_sight
+            if own is not None and own.master and histories[own.master] != histories[own.name]:
+                return f"{own.name} is not in the replication history of {own.master}"
         if unserved := SLOTS - sum(last - first + 1 for first, last, _ in now.shares()):
             return f"{unserved} slots have no master"
         sights = [each.self_sight for each in now.members if each.self_sight is not None]

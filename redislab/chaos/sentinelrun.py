@@ -89,6 +89,9 @@ class SentinelRun(Run):
         now = self.lab.snapshot()
         if not now.settled:
             return f"not all is well: {_summary(now)}"
+        # A link to a master that has restarted looks up until the replica notices.
+        if len({each.info.get("master_replid") for each in now.nodes}) > 1:
+            return "a replica is not in its master's replication history"
         return self._silent_writer(since)
 
     def _lost(self) -> list[Lost]:

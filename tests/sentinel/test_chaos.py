@@ -125,6 +125,24 @@ def test_two_leaders_in_an_epoch_are_seen():
     assert failure == "two is elected in epoch 4, in which one was"
 
 
+def test_a_second_leader_with_the_votes_of_a_later_epoch_is_only_noted():
+    checks = Checks()
+    told(checks, "one", "+new-epoch 4", "+try-failover m", "+elected-leader m")
+    steps = ("+new-epoch 4", "+try-failover m", "+new-epoch 5", "+elected-leader m")
+    assert told(checks, "two", *steps) == []
+    assert checks.notes[0].what.endswith("in which one was, with the votes of epoch 5")
+
+
+def test_a_run_waits_for_a_replica_whose_link_leads_to_a_master_that_has_restarted():
+    actions = (
+        Action(1.0, "cut", "redis-1", "redis-2"),
+        Action(4.6, "kill", "redis-1"),
+        Action(5.0, "restart", "redis-1"),
+    )
+    report = carry_out(Schedule(7, 5.0, Setup(replicas=1), actions))
+    assert report.is_good, report.failures
+
+
 @pytest.mark.parametrize("what", ["epoch", "config_epoch", "leader_epoch"])
 def test_an_epoch_that_goes_back_is_seen(what):
     checks = Checks()
