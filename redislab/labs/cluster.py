@@ -491,7 +491,10 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         count = ALL.bit_length()
         for place, name in enumerate(names[:masters]):
             first, end = (round(count * at / masters) for at in (place, place + 1))
-            self.tell(name, "ADDSLOTSRANGE", first, end - 1)
+            try:
+                self.tell(name, "ADDSLOTSRANGE", first, end - 1)
+            except redis.ResponseError:  # Redis 6.2 has no ranges
+                self.tell(name, "ADDSLOTS", *range(first, end))
         first_node = self.nodes[names[0]]
         for name in names[1:]:
             self.tell(name, "MEET", first_node.host, first_node.port)

@@ -25,7 +25,7 @@ pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(600)]
 def server(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> str:
     """The server that stands beside ours."""
     if request.param == "redis-6.2":
-        pytest.skip("labs give out slots with ADDSLOTSRANGE, which Redis has from 7.0 on")
+        pytest.skip("a replica on Redis 6.2 cannot read the RDB format of 7.0, which ours sends")
     path = program(request.param)
     if path is None:
         pytest.skip(f"{request.param} is not installed (`make servers` installs it, on Linux)")

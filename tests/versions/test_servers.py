@@ -5,7 +5,7 @@ from random import Random
 
 import pytest
 
-from redislab import ReplicationLab, SentinelLab, SingleLab
+from redislab import ClusterLab, ReplicationLab, SentinelLab, SingleLab
 from redislab.labs.outages import outage, sent_to_replicas
 from redislab.labs.plug import counted
 from redislab.worlds import programs
@@ -111,3 +111,9 @@ def test_servers_of_ours_stand_beside_it(server):
             ReplicationLab(**mixed)
         with pytest.warns(UserWarning, match="after a failover, redis-1 cannot follow redis-2"):
             SentinelLab(world="redis", replicas=1, real_servers=[0], ready=False).close()
+
+
+def test_a_cluster_forms_and_serves_every_slot(server):
+    with ClusterLab(world="redis", replicas=0) as lab:
+        assert "cluster_slots_ok:16384" in lab.cli("CLUSTER INFO", "redis-1")
+        assert lab.client().set("city", "Paris")
