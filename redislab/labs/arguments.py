@@ -14,6 +14,7 @@ from numbers import Real
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING, Any, Literal, TypedDict
 
+from redislab.labs.limits import check_config
 from redislab.worlds import WORLDS, options_of
 
 if TYPE_CHECKING:
@@ -162,8 +163,10 @@ def directives_of(config: Mapping[str, Any] | None) -> dict[str, str]:
 
     Raises:
         TypeError: these are none.
+        ValueError: one is beyond a limit.
     """
     told: Any = {} if config is None else config
     if not isinstance(told, Mapping):
         raise TypeError(f"config has directives by name, {{'maxmemory': '10mb'}}, not {told!r}")
+    check_config(told)
     return {str(name): str(value) for name, value in told.items()}

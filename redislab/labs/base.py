@@ -175,6 +175,7 @@ class Lab(TimedLab):
         if self.closed:
             raise RuntimeError("the lab is closed")
         self._origin.check()
+        self.__world.check_thread()
         return self.__world
 
     # All that a lab does goes through its world, so that one that is closed does nothing; and all

@@ -6,8 +6,9 @@ would run for hours or never return. It is refused before any work is done.
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from numbers import Real
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
 from redislab.worlds.base import check_span
 
@@ -30,6 +31,8 @@ MAX_CONNECTIONS = 65_535
 """The most connections of a benchmark."""
 MAX_VALUE_BYTES = 256 * 1024 * 1024
 """The largest value that a lab generates."""
+MAX_DATABASES = 100_000
+"""The most `databases` of a server, each of which takes about 1 kB while it is empty."""
 
 
 def check_duration(seconds: float, name: str = "seconds") -> float:
@@ -58,6 +61,18 @@ def check_sentinels(servers: int, sentinels: int) -> None:
             f"{sentinels} Sentinels on {servers} servers exchange {hellos:,} hello messages every"
             f" two seconds, and a lab handles at most {MAX_HELLOS:,}: use fewer Sentinels"
         )
+
+
+def check_config(config: Mapping[str, Any]) -> None:
+    """Raise ValueError if a server with these directives would take too long to start."""
+    for name, value in config.items():
+        if str(name).strip().lower() != "databases":
+            continue
+        for line in value if isinstance(value, list | tuple) else [value]:
+            digits = str(line).strip().strip("\"'")
+            # The server itself refuses what is not a number.
+            if digits.isdecimal() and float(digits) > MAX_DATABASES:
+                raise ValueError(f"databases is at most {MAX_DATABASES:,}, not {digits:.30}")
 
 
 def check_amount(amount: object, name: str, limit: float) -> None:

@@ -16,7 +16,6 @@ from redislab.labs.arguments import check_moment
 from redislab.labs.limits import check_duration
 from redislab.worlds import progress
 from redislab.worlds.base import Record, World, check_span
-from redislab.worlds.clock import use_clock
 
 if TYPE_CHECKING:
     from redislab.worlds.sim.world import SimWorld
@@ -49,7 +48,7 @@ class TimedLab(ABC):
             world = self._world
             if timeout is not None and math.isnan(timeout):
                 check_span(timeout, "timeout")
-        except (RuntimeError, TypeError, ValueError):
+        except (RuntimeError, RuntimeWarning, TypeError, ValueError):
             coroutine.close()  # else Python complains that nobody has awaited it
             raise
         with progress.timed("running a coroutine", lambda: self.now):
@@ -147,8 +146,9 @@ class TimedLab(ABC):
         In "sim", `time.sleep` lets the simulation run, and `time.time`, `time.monotonic`,
         `time.perf_counter` and `datetime.now` read its clock. That includes functions that a module
         has imported by name, but not one stored earlier in a local variable, an attribute or a
-        default argument. Other threads keep the real clock. In "live" and "redis" the lab's clock
-        is the real one, so the block changes nothing.
+        default argument (`sched.scheduler()` is covered). Other threads keep the real clock, and
+        get a RuntimeError if they use the lab. In "live" and "redis" the lab's clock is the real
+        one, so the block changes nothing.
         """
         world = self._world
         if world.name != "sim":
@@ -156,7 +156,7 @@ class TimedLab(ABC):
         from redislab.worlds.sim.clock import ClientClock
 
         clock = ClientClock(cast("SimWorld", world), self.run_for)
-        return use_clock(clock, sys._getframe(1).f_globals)
+        return clock.installed(sys._getframe(1).f_globals)
 
     @property
     @abstractmethod

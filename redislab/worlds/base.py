@@ -40,6 +40,13 @@ State = Literal["running", "paused", "killed", "crashed", "stopped"]
 # What `cut` takes beside "a->b" and "b->a" with the names of the two hosts in their places.
 BOTH = "both"
 
+# How far jumps may move a simulated clock, in seconds. Further ahead, a float is too coarse for
+# short timers. Further back, the clock would show a time before 1970.
+MAX_JUMP_AHEAD = 10_000_000_000
+MAX_JUMP_BACK = 1_700_000_000
+# The cluster bus carries seconds since 1970 in 32 bits, which end in 2106.
+MAX_CLUSTER_JUMP_AHEAD = 2_500_000_000
+
 
 class WorldError(Exception):
     """A world cannot do what was asked of it; the message says why and what to do."""
@@ -325,6 +332,10 @@ class World(Record, Protocol):
         """Close a client of such a pool with the world, and not before."""
         ...
 
+    def check_thread(self) -> None:
+        """In a world without threads, warn or raise RuntimeError if this is a second one."""
+        ...
+
     def check_idle(self) -> None:
         """Raises RuntimeError in the world's own loop, where nobody can wait for the world."""
         ...
@@ -401,6 +412,18 @@ def _real(told: object) -> float:
         return float(told) if isinstance(told, Real) else float("nan")
     except OverflowError:  # an int beyond all floats
         return float("nan")
+
+
+def add_jump(total: float, seconds: float, *, in_cluster: bool) -> float:
+    """Return the sum of a clock's jumps after one more; raises ValueError beyond the limits."""
+    ahead = MAX_CLUSTER_JUMP_AHEAD if in_cluster else MAX_JUMP_AHEAD
+    if seconds > ahead - total or seconds < -MAX_JUMP_BACK - total:
+        before = f" after {total:,.0f} s of earlier jumps" if total else ""
+        raise ValueError(
+            f"the jumps of a clock add up to at most {ahead:,} s ahead and"
+            f" {MAX_JUMP_BACK:,} s back, so it cannot jump by {seconds!r:.30} s{before}"
+        )
+    return total + seconds
 
 
 def check_span(seconds: float, name: str = "seconds") -> float:

@@ -13,6 +13,7 @@ from __future__ import annotations
 
 import datetime as dt
 import gc
+import sched
 import sys
 import threading
 import time
@@ -144,7 +145,10 @@ _TO_REAL = {id(each): each.real for each in _DISPATCHERS}
 
 
 def _rebind(replacements: dict[int, Any], namespace: dict[str, Any]) -> None:
-    """Replace objects wherever they are a global of a module, or in `namespace`."""
+    """Replace objects wherever they are a global of a module, or in `namespace`.
+
+    Default arguments are replaced only for `sched`: finding them all means scanning the heap.
+    """
     # Neither isinstance nor vars: they would make a lazily imported module load.
     namespaces = [
         object.__getattribute__(module, "__dict__")
@@ -155,6 +159,8 @@ def _rebind(replacements: dict[int, Any], namespace: dict[str, Any]) -> None:
         for name, value in names.copy().items():
             if id(value) in replacements:
                 names[name] = replacements[id(value)]
+    init = sched.scheduler.__init__
+    init.__defaults__ = tuple(replacements.get(id(each), each) for each in init.__defaults__ or ())
 
 
 # -- datetime ------------------------------------------------------------------------------------

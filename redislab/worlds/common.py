@@ -194,6 +194,9 @@ class CommonWorld(ABC, Generic[NodeT]):
         self.keep(client)
         return client
 
+    def check_thread(self) -> None:
+        """Do nothing: any thread may use this world."""
+
     def keep(self, client: AnyClient) -> None:
         """Close a client with the world, and not before.
 

@@ -236,6 +236,7 @@ def test_a_blocking_pool_waits_in_virtual_time(lab, timeout, error, seconds):
     pool.disconnect()
 
 
+@pytest.mark.filterwarnings("ignore:another thread")
 def test_a_second_thread_is_refused_and_the_lab_goes_on(lab):
     client, fresh, other = lab.client(), lab.client(), lab.async_client()
     client.ping()
@@ -262,6 +263,7 @@ def test_a_second_thread_is_refused_and_the_lab_goes_on(lab):
     assert client.incr("n") == 1
 
 
+@pytest.mark.filterwarnings("ignore:another thread")
 def test_racing_threads_get_that_error_and_no_other(lab):
     client, start = lab.client(), threading.Barrier(4)
 
@@ -278,7 +280,7 @@ def test_racing_threads_get_that_error_and_no_other(lab):
 
 def test_threads_may_take_turns(lab):
     client = lab.client()
-    with ThreadPoolExecutor(1) as pool:
+    with ThreadPoolExecutor(1) as pool, pytest.warns(RuntimeWarning, match="another thread"):
         assert (client.incr("n"), pool.submit(client.incr, "n").result()) == (1, 2)
 
 

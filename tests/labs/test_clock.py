@@ -6,6 +6,7 @@ import asyncio
 import datetime as dt
 import pickle
 import queue
+import sched
 import subprocess
 import sys
 import time
@@ -213,3 +214,15 @@ def test_a_scenario_replays_a_program_that_slept(lab):
         client.set("a", 2, nx=True)
     with lab.fork() as again:
         assert again.client().get("a") == b"2"
+
+
+def test_a_scheduler_runs_on_the_labs_clock():
+    with SingleLab() as lab:
+        client, seen = lab.client(), []
+        with lab.clock():
+            scheduler = sched.scheduler()
+            client.set("a", 1, px=500)
+            scheduler.enter(1, 1, lambda: seen.append(client.get("a")))
+            scheduler.run()
+    assert seen == [None]
+    assert sched.scheduler().delayfunc is time.sleep

@@ -9,6 +9,8 @@ import time
 import pytest
 
 from redislab import ClusterLab, RingLab, SingleLab
+from redislab.labs.scenarios.actions import Action
+from redislab.labs.scenarios.scenario import Scenario
 from redislab.worlds import progress
 
 
@@ -99,3 +101,11 @@ def test_only_an_interactive_notebook_shows_progress():
     texts = [each["content"]["data"]["text/plain"] for each in messages]
     assert "of 60 s" in texts[-2]
     assert texts[-1] == ""
+
+
+@pytest.mark.usefixtures("at_once")
+def test_a_scenario_shows_progress_while_no_time_passes():
+    looks = Action(0, "look", times=500, every=1e-9)
+    scenario = Scenario(seconds=1, actions=(Action(0, "kill", "redis-6379"), looks), lab="single")
+    shown = written(Terminal(), lambda: scenario.play().close())
+    assert re.search(r"playing a scenario, \d+ of 501 actions, 0 of 1 s of lab time", shown)

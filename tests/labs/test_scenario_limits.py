@@ -7,6 +7,7 @@ import zlib
 import pytest
 
 from redislab.chaos.schedule import Schedule
+from redislab.labs.caches import CacheLab
 from redislab.labs.scenarios.kinds import KINDS
 from redislab.labs.scenarios.scenario import Scenario
 
@@ -67,3 +68,94 @@ def test_thousands_of_nodes_are_refused(setup):
 def test_a_schedule_of_a_billion_seconds_is_refused():
     with pytest.raises(ValueError, match=TOO_LONG):
         Schedule.from_json('{"seed": 1, "seconds": 1e9}')
+
+
+def one_action(lab, do, **fields):
+    """A scenario whose last action is valid but for what `fields` say."""
+    kind = KINDS[lab]
+    node = kind.nodes(kind.usual())[0]
+    starter = "load" if "load" in kind.can else "write"
+    before, action = [], {"at": 0, "do": do}
+    if do in {"stop", "find_lost", "stop_load"}:
+        before = [{"at": 0, "do": starter}]
+        action["a"] = "set-1" if starter == "load" else "write-1"
+    elif do not in {"write", "load", "look", "ask", "add_shard", "add_master", "reload"}:
+        action |= {} if do == "write_for" else {"a": node, "b": "client"}
+    return scenario(lab=lab, actions=[*before, action | fields])
+
+
+@pytest.mark.parametrize("lab", KINDS)
+def test_every_action_refuses_an_unknown_option(lab):
+    for do in KINDS[lab].can:
+        options = {"bogus": 1} | ({"command": "PING"} if do == "cli" else {})
+        has_method = do != "ask" or hasattr(KINDS[lab].made_by, do)
+        message = f"^{do} has no option 'bogus'" if has_method else "cannot ask"
+        with pytest.raises(ValueError, match=message):
+            Scenario.from_json(one_action(lab, do, options=options))
+
+
+@pytest.mark.parametrize(
+    ("lab", "do", "options", "name"),
+    [
+        *(
+            (lab, do, {name: 1}, name)
+            for lab, kind in KINDS.items()
+            for do in ("write", "load")
+            if do in kind.can
+            for name in ("name", "lab", "self", "node", "host", "port", "retry")
+        ),
+        ("sentinel", "write", {"rate": 1e9}, "rate"),
+        ("cluster", "write", {"at": "app"}, "at"),
+        ("cluster", "write", {"socket_timeout": "long"}, "socket_timeout"),
+        ("cluster", "reshard", {"slots": 1, "target": "redis-2"}, "target"),
+        ("cluster", "reshard", {}, "slots"),
+        ("sentinel", "failover", {"how": "force"}, "how"),
+        ("replication", "write_for", {"seconds": 1}, "bytes_per_second"),
+        ("single", "say", {}, "line"),
+        ("single", "say", {"line": []}, "line"),
+    ],
+)
+def test_a_conflicting_or_missing_option_is_named(lab, do, options, name):
+    with pytest.raises(ValueError, match=rf"\b{do}\b.*\b{name}\b|\b{name}\b.*\b{do}\b"):
+        Scenario.from_json(one_action(lab, do, options=options))
+
+
+@pytest.mark.parametrize("options", [{"rate": "fast"}, {"keys": 1.5}, {"proxy": "nobody"}])
+def test_a_wrong_value_is_named_when_the_scenario_plays(options):
+    read = Scenario.from_json(one_action("ring", "load", options=options))
+    with pytest.raises(ValueError, match=f"load at 0 s with the options .'{next(iter(options))}'"):
+        read.play()
+
+
+@pytest.mark.parametrize("lab", ["sentinel", "cluster", "ring"])
+def test_recorded_options_of_clients_are_read(lab):
+    with KINDS[lab].made_by() as made:
+        start = made.load if lab == "ring" else made.writer
+        start(rate=5, at="app", socket_timeout=0.5, max_connections=3, health_check_interval=9)
+        recorded = made.scenario()
+    assert Scenario.from_json(recorded.to_json()) == recorded
+
+
+def test_too_many_sentinels_are_refused():
+    with pytest.raises(ValueError, match="hello messages"):
+        Scenario.from_json(scenario(lab="stack", setup={"shards": 50, "sentinels": 50}))
+
+
+@pytest.mark.parametrize(
+    "jumps", [[1e300], [-1e300], [6e9, 6e9], [-1e9, -1e9], [1e10, -1e10, -2e9]]
+)
+def test_jumps_beyond_the_limits_are_refused(jumps):
+    actions = [{"at": 0, "do": "jump", "a": "redis-1", "seconds": each} for each in jumps]
+    Scenario.from_json(scenario(actions=actions[:-1]))
+    with pytest.raises(ValueError, match="add up to at most"):
+        Scenario.from_json(scenario(actions=actions))
+
+
+@pytest.mark.parametrize("lab", KINDS)
+def test_every_kind_refuses_a_billion_databases(lab):
+    for config in ({"databases": 10**9}, {"DATABASES": "100001"}):
+        with pytest.raises(ValueError, match="databases is at most 100,000"):
+            Scenario.from_json(scenario(lab=lab, setup={"config": config}))
+        for make in (KINDS[lab].made_by, CacheLab):
+            with pytest.raises(ValueError, match="databases is at most 100,000"):
+                make(config=config)

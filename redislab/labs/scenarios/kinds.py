@@ -19,6 +19,7 @@ from types import UnionType
 from typing import Any, Literal, Union, Unpack, get_args, get_origin, get_type_hints
 
 from redislab.labs.arguments import meant
+from redislab.labs.limits import check_config
 from redislab.labs.scenarios.actions import FAULTS, Do, builtin
 from redislab.labs.scenarios.reading import require, whole
 
@@ -125,6 +126,7 @@ class Kind:
             else:
                 fits = _fits(value, wanted)
                 require(fits, f"{name} of {self.lab} cannot be {value!r}")
+        check_config(arguments.get("config") or {})
 
 
 def _numbered(name: str, many: int) -> list[str]:

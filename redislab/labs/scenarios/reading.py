@@ -8,7 +8,7 @@ from __future__ import annotations
 import json
 import math
 import sys
-from collections.abc import Collection, Mapping
+from collections.abc import Collection, Iterable, Mapping
 from dataclasses import dataclass, field, fields, replace
 from numbers import Real
 from typing import Any
@@ -17,7 +17,7 @@ from redislab.labs.limits import MAX_CLUSTER_NODES, MAX_NODES, MAX_RUN_SECONDS
 from redislab.labs.scenarios.actions import Action
 from redislab.labs.scenarios.spoken import spoken
 from redislab.wire.plaintext import TextError, check_utf8, odd_quote, plain_text
-from redislab.worlds.base import directions
+from redislab.worlds.base import add_jump, directions
 
 _OF_LINKS = frozenset({"cut", "delay", "heal", "drop", "follow"})
 _OF_CLIENTS = frozenset({"stop", "find_lost", "stop_load"})
@@ -157,6 +157,15 @@ def check_size(nodes: Collection[str], *, is_cluster: bool) -> None:
     )
 
 
+def check_jumps(actions: Iterable[Action], *, is_cluster: bool) -> None:
+    """Raise ValueError if the jumps of a clock ever add up to more than a lab allows."""
+    totals: dict[str, float] = {}
+    for action in actions:
+        if action.do == "jump":
+            total, seconds = totals.get(action.a, 0.0), action.seconds * action.times
+            totals[action.a] = add_jump(total, seconds, in_cluster=is_cluster)
+
+
 def whole(told: object, name: str, least: int, most: int) -> int:
     """A whole number out of JSON, checked.
 
@@ -200,6 +209,7 @@ def _check_options(action: Action) -> None:
         duration(options["seconds"], f"seconds of {action.do}")
     if action.do == "say":
         spoken(options)
+        whole(options.get("line", 1), "line of say", 0, sys.maxsize)
     elif action.do == "cli":
         command = options.get("command")
         require(isinstance(command, str), f"command of cli is text, not {_short(command)}")

@@ -143,6 +143,8 @@ class RecordedLab(NetworkLab):
             seconds: How far ahead; a negative number sets the clock back.
 
         Raises:
+            ValueError: The host's jumps would add up to more than 10,000,000,000 seconds ahead
+                (2,500,000,000 in a cluster) or 1,700,000,000 back.
             WorldError: The world is not "sim", so clocks cannot be set.
         """
         check_number(seconds, "seconds is a number")

@@ -24,14 +24,17 @@ or for another action, right after that.
 from __future__ import annotations
 
 import math
+from collections import Counter
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 from functools import partial
+from itertools import takewhile
 from typing import TYPE_CHECKING, Any, Self
 
 import redis
 
 from redislab.labs.base import Lab
+from redislab.labs.limits import check_sentinels
 from redislab.labs.scenarios.actions import LOOKS, Action, actions_json, clocked
 from redislab.labs.scenarios.kinds import (
     CLUSTER,
@@ -44,8 +47,17 @@ from redislab.labs.scenarios.kinds import (
     plain,
     unfold,
 )
-from redislab.labs.scenarios.reading import check_size, duration, read_actions, read_json, require
+from redislab.labs.scenarios.options import check_options
+from redislab.labs.scenarios.reading import (
+    check_jumps,
+    check_size,
+    duration,
+    read_actions,
+    read_json,
+    require,
+)
 from redislab.labs.scenarios.spoken import plain_words
+from redislab.worlds import progress
 from redislab.worlds.base import CLIENT
 
 if TYPE_CHECKING:
@@ -172,26 +184,28 @@ class Scenario:
         # another one would make another run.
         has_looks = any(each.do in LOOKS for each in self.actions)
         run_until = partial(Lab.run_until, lab) if has_looks else lab.run_until
-        for action in self.actions:
-            if action.at > ends:
-                break
-            run_until(action.at)
-            called = lab.kind.names_by_place(self.setup, len(lab.nodes))
-            names = dict(zip(called, lab.nodes, strict=False))
-            one = replace(action, times=1, every=0.0).renamed(names)
-            for place in range(action.times):
-                if place:
-                    if lab.now + action.every > ends:
-                        break
-                    lab.run_silently(action.every)
-                try:
-                    do(one, lab)
-                except (redis.RedisError, OSError):
-                    continue
-                except ValueError:
-                    if not action.refused:  # else the lab refuses what a node refused then
-                        raise
-        run_until(max(ends, lab.now))
+        actions = list(takewhile(lambda each: each.at <= ends, self.actions))
+        done, steps = 0, sum(each.times for each in actions)
+
+        def describe() -> str:
+            time = f"{lab.now:,.0f} of {ends:,.0f} s of lab time"
+            return f"playing a scenario, {done:,} of {steps:,} actions, {time}"
+
+        with progress.Progress(describe):
+            for action in actions:
+                run_until(action.at)
+                called = lab.kind.names_by_place(self.setup, len(lab.nodes))
+                names = dict(zip(called, lab.nodes, strict=False))
+                one = replace(action, times=1, every=0.0).renamed(names)
+                for place in range(action.times):
+                    if place:
+                        if lab.now + action.every > ends:
+                            break
+                        lab.run_silently(action.every)
+                    _do_once(do, one, lab)
+                    done += 1
+                    progress.tick()
+            run_until(max(ends, lab.now))
         lab.horizon = math.inf
 
     # -- as text ---------------------------------------------------------------------------------
@@ -262,10 +276,30 @@ class Scenario:
         setup = kind.checked(told.get("setup", {}))
         nodes = kind.nodes(kind.usual() | setup)
         check_size(nodes, is_cluster=kind is CLUSTER)
+        programs = Counter(name.partition("-")[0] for name in nodes)
+        check_sentinels(programs["redis"], programs["sentinel"])
         actions = read_actions(told.get("actions", []), nodes, (CLIENT,), kind.can)
+        check_jumps(actions, is_cluster=kind is CLUSTER)
+        for action in actions:
+            check_options(action, kind)
         last = actions[-1].at if actions else 0.0
         seconds = duration(told.get("seconds", last), "seconds")
         return cls(seed, max(seconds, last), setup, tuple(actions), lab)
+
+
+def _do_once(do: Callable[[Action, RecordedLab], object], action: Action, lab: RecordedLab) -> None:
+    """Do one action; raises ValueError, naming it, if the lab cannot use its options."""
+    try:
+        do(action, lab)
+    except (redis.RedisError, OSError):
+        return
+    except (TypeError, KeyError, ValueError) as failure:
+        if isinstance(failure, ValueError) and action.refused:
+            return  # the lab refuses what a node refused then
+        if not action.options:
+            raise
+        what = f"{action.do} at {action.at:g} s with the options {dict(action.options)!r:.200}"
+        raise ValueError(f"{what}: {failure}") from failure
 
 
 class _Expression(str):

@@ -83,6 +83,7 @@ class Driver:
         Whatever makes it ready calls `wake`. Raises RuntimeError in a process that was forked.
         """
         self._origin.check()
+        self.loop.one_thread.note_use()
         with self.loop.one_thread:
             if seconds is not None and seconds <= _LONG_WAIT_SECONDS:
                 self._run_until(ready, seconds)
@@ -276,6 +277,16 @@ class SimConnection(Connection):
         # redis-py sets 0 for "at once", and otherwise one interval from now.
         later = self.sim_driver.loop.now + self.health_check_interval
         self._health_check_at = later if moment > 0 else -math.inf
+
+    def connect(self) -> None:
+        """Connect if needed. A pool calls this before each command, so nothing is sent yet."""
+        self.sim_driver.loop.one_thread.note_use()
+        super().connect()  # type: ignore[no-untyped-call]
+
+    def send_packed_command(self, command: Any, check_health: bool = True) -> None:
+        """Send a command, also on a connection that a subscription or a pipeline keeps."""
+        self.sim_driver.loop.one_thread.note_use()
+        super().send_packed_command(command, check_health)  # type: ignore[no-untyped-call]
 
     def can_read(self, timeout: float = _NO_WAIT) -> bool:
         """Whether something can be read, within `timeout` virtual seconds.

@@ -3,9 +3,12 @@
 from __future__ import annotations
 
 import math
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager
+from typing import Any
 
 from redislab.worlds.base import CLIENT
+from redislab.worlds.clock import use_clock
 from redislab.worlds.sim.loop import DeadlockError
 from redislab.worlds.sim.world import EPOCH, SimWorld
 
@@ -31,6 +34,12 @@ class ClientClock:
         self._run_for = run_for
         self._read_at = -1.0
         self._reads = 0
+
+    @contextmanager
+    def installed(self, namespace: dict[str, Any]) -> Iterator[None]:
+        """Run this thread on the clock, and refuse other threads, whose time would differ."""
+        with self._loop.one_thread.reserved(), use_clock(self, namespace):
+            yield
 
     def time(self) -> float:
         """Return the seconds since the epoch, as the servers count them."""

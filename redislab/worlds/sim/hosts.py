@@ -32,10 +32,11 @@ class HostClock:
     A rate of 1.0001 gains 0.1 ms a second, which is what a cheap crystal does (100 ppm).
     """
 
-    __slots__ = ("_local", "_true", "rate")
+    __slots__ = ("_local", "_true", "jumped", "rate")
 
     def __init__(self) -> None:
         self.rate = 1.0
+        self.jumped = 0.0  # the sum of all jumps
         self._true = 0.0
         self._local = 0.0
 
@@ -66,6 +67,7 @@ class HostClock:
         """
         self._local = self.local(now) + jump
         self._true = now
+        self.jumped += jump
         if rate is not None:
             self.rate = rate
 

@@ -1,8 +1,13 @@
-"""Refuse a second thread while one is using a simulation."""
+"""Keep a simulation to one thread: refuse a second one where that is safe, and warn otherwise."""
 
 from __future__ import annotations
 
-from threading import RLock
+import sys
+import warnings
+from collections.abc import Iterator
+from contextlib import contextmanager
+from threading import RLock, Thread, current_thread
+from types import FrameType
 
 THREADS_ADVICE = "For code with threads, use world='live'."
 _TWO_THREADS = (
@@ -10,18 +15,28 @@ _TWO_THREADS = (
     " a client that waits moves the clock for all. Use asyncio clients in `lab.run(...)`, or"
     f" `lab.after(...)`, to do things side by side. {THREADS_ADVICE}"
 )
+# Any thread may make or close a lab. Views are called in whichever thread the kernel chooses.
+_LIFE_CYCLE = ("Lab.__init__", "Lab.__enter__", "Lab.close", "Scenario.play")
+_VIEWS = "redislab.views."
+# A warning points at the first caller outside these packages.
+_LIBRARIES = frozenset({"redislab", "redis", "contextlib"})
 
 
 class OneThread:
     """A reentrant lock that raises RuntimeError instead of waiting.
 
-    Threads may take turns. Waiting for a turn would make the history depend on the scheduler.
+    Waiting for a turn would make the history depend on the scheduler. Whether two calls overlap
+    depends on it too, so `note_use` reports a second thread regardless of timing.
     """
 
-    __slots__ = ("_lock",)
+    __slots__ = ("_first", "_lock", "_on_clock", "_warned")
 
     def __init__(self) -> None:
         self._lock = RLock()
+        # Threads and not their identifiers, which are reused.
+        self._first: Thread | None = None
+        self._on_clock: list[Thread] = []  # one entry for each open `lab.clock()`
+        self._warned = False
 
     def __enter__(self) -> None:
         if not self._lock.acquire(blocking=False):
@@ -34,3 +49,59 @@ class OneThread:
         """Raise RuntimeError if another thread holds it."""
         with self:
             pass
+
+    def note_use(self) -> None:
+        """Record that this thread uses the simulation, and warn once if it is not the first.
+
+        It is only a warning, because threads that strictly take turns get the right answers.
+
+        Raises:
+            RuntimeError: Another thread is inside `lab.clock()`.
+        """
+        thread = current_thread()
+        on_clock = self._on_clock[:1]
+        if on_clock:
+            if on_clock[0] is not thread and not _is_exempt():
+                raise RuntimeError(_TWO_THREADS)
+        elif thread is not self._first and not self._warned and not _is_exempt():
+            self._first = self._first or thread
+            if thread is not self._first:
+                _warn()
+                self._warned = True  # not reached if warnings are errors: then each use raises
+
+    @contextmanager
+    def reserved(self) -> Iterator[None]:
+        """Refuse all other threads within this block."""
+        self.note_use()
+        thread = current_thread()
+        self._on_clock.append(thread)
+        try:
+            yield
+        finally:
+            self._on_clock.remove(thread)
+
+
+def _callers() -> Iterator[tuple[str, FrameType]]:
+    """Yield this thread's frames with the names of their modules, innermost first."""
+    frame: FrameType | None = sys._getframe(1)
+    while frame is not None:
+        yield str(frame.f_globals.get("__name__")), frame
+        frame = frame.f_back
+
+
+def _is_exempt() -> bool:
+    return any(
+        module.startswith(_VIEWS)
+        or (module.startswith("redislab.") and frame.f_code.co_qualname.endswith(_LIFE_CYCLE))
+        for module, frame in _callers()
+    )
+
+
+def _warn() -> None:
+    callers = list(_callers())
+    outside = (each for each in callers if each[0].partition(".")[0] not in _LIBRARIES)
+    module, frame = next(outside, callers[-1])
+    # `warnings.warn` would stay silent for the next lab that the same line of code uses.
+    warnings.warn_explicit(
+        _TWO_THREADS, RuntimeWarning, frame.f_code.co_filename, frame.f_lineno, module
+    )

@@ -25,6 +25,7 @@ from redislab.worlds.base import (
     NodeSpec,
     State,
     WorldError,
+    add_jump,
     check_share,
     check_span,
     host_name,
@@ -238,6 +239,8 @@ class SimWorld(CommonWorld[_SimNode]):
     def jump(self, name: str, seconds: float) -> None:
         """Let a host's clock jump ahead (or back, below zero) by some seconds."""
         self._check_hosts(name)
+        in_cluster = name in self._nodes and has_bus(self._nodes[name].spec)
+        add_jump(self.network.host(name).clock.jumped, seconds, in_cluster=in_cluster)
         self.network.set_clock(name, jump=seconds)
         self._journal.event(name, "jump", f"clock jumps by {seconds:g} s")
 
@@ -317,6 +320,10 @@ class SimWorld(CommonWorld[_SimNode]):
         if timeout is not None:
             coroutine = _within(coroutine, timeout)
         return self._run_as(self.network.process(CLIENT), coroutine)
+
+    def check_thread(self) -> None:
+        """Warn or raise RuntimeError if this is a second thread; see `OneThread.note_use`."""
+        self.loop.one_thread.note_use()
 
     def check_idle(self) -> None:
         """Raises RuntimeError while the simulation runs."""

@@ -1,0 +1,90 @@
+"""Check the `options` of a scenario's actions against what the lab's methods take."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from inspect import Parameter, signature
+from typing import Any
+
+import redis.asyncio
+from redis.asyncio.connection import AbstractConnection
+
+from redislab.labs.arguments import meant
+from redislab.labs.ringpool import Changes
+from redislab.labs.scenarios.actions import FAULTS, Action
+from redislab.labs.scenarios.kinds import SENTINEL, Kind
+from redislab.labs.scenarios.reading import number, require
+
+# The actions whose options are not simply the arguments of the lab's method of the same name.
+_FIXED: dict[str, tuple[str, ...]] = {
+    **dict.fromkeys((*FAULTS, "partition", "host", "stop", "find_lost", "follow"), ()),
+    "look": ("brief",),
+    "say": ("line", "begins", "commands", "packed"),
+    "cli": ("command", "password"),
+}
+# The lab sets these for the clients that it starts.
+_SET_BY_LAB = frozenset({"host", "port", "connection_pool", "retry"})
+# Options of "write" that are fields of the action.
+_FIELDS_OF_WRITE = {"rate": "rate", "at": "a"}
+
+
+def check_options(action: Action, kind: Kind) -> None:
+    """Raise ValueError if an option of an action is unknown, given twice, or missing."""
+    do, options = action.do, action.options
+    if do in _FIXED:
+        known, required = list(_FIXED[do]), ["line"] if do == "say" else []
+    elif do == "write":
+        for name, field in _FIELDS_OF_WRITE.items():
+            require(name not in options, f"write has no option {name!r}: use its field {field!r}")
+        known, required = [], []
+    else:
+        known, required = _arguments(action, kind)
+    listed = ", ".join(known)
+    if do in {"write", "load"}:
+        known += _client_options(kind)
+        listed = f"{listed}{' and ' if listed else ''}the options of a redis-py client"
+    for name in options:
+        if name not in known:
+            hint = meant(name, known) or f"; it takes {listed or 'none'}"
+            raise ValueError(f"{do} has no option {name!r:.60}{hint}")
+    for name in required:
+        require(name in options, f"{do} needs the option {name!r}")
+    # A client may first read these in a task that nobody waits for.
+    for name in ("socket_timeout", "socket_connect_timeout"):
+        if options.get(name) is not None:
+            number(options[name], f"{name} of {do}")
+
+
+def _arguments(action: Action, kind: Kind) -> tuple[list[str], list[str]]:
+    """Return the names that an action's method takes as options, and those that it requires."""
+    do = action.do
+    method = getattr(kind.made_by, do, None)
+    if method is None:
+        raise ValueError(f"a {kind.lab} cannot {do}")
+    parameters = _parameters(method)
+    if action.a:  # it becomes the first positional argument
+        takes_one = parameters and parameters[0].kind is Parameter.POSITIONAL_OR_KEYWORD
+        require(takes_one, f"{do} has no field 'a'")
+        first = parameters.pop(0).name
+        require(first not in action.options, f"the option {first!r} of {do} repeats its field 'a'")
+    known = [each.name for each in parameters]
+    if do == "reload":
+        known += Changes.__annotations__
+    return known, [each.name for each in parameters if each.default is each.empty]
+
+
+def _client_options(kind: Kind) -> list[str]:
+    """Return the options that the lab passes on to redis-py for a writer or a load."""
+    takers: list[Any] = [redis.asyncio.Redis]
+    names = []
+    if kind is SENTINEL:  # `Sentinel.master_for` gives them to a pool and its connections
+        takers = [redis.asyncio.Connection, AbstractConnection]
+        names = ["max_connections", "check_connection"]
+    names += [each.name for taker in takers for each in _parameters(taker.__init__)]
+    return [name for name in names if name not in _SET_BY_LAB]
+
+
+def _parameters(method: Callable[..., Any]) -> list[Parameter]:
+    """Return the parameters of a method that have names, without `self`."""
+    found = list(signature(method).parameters.values())[1:]
+    return [each for each in found if each.kind in {each.POSITIONAL_OR_KEYWORD, each.KEYWORD_ONLY}]
