@@ -85,13 +85,21 @@ def one_action(lab, do, **fields):
 
 
 @pytest.mark.parametrize("lab", KINDS)
-def test_every_action_refuses_an_unknown_option(lab):
+def test_every_action_names_an_unknown_option(lab):
     for do in KINDS[lab].can:
         options = {"bogus": 1} | ({"command": "PING"} if do == "cli" else {})
         has_method = do != "ask" or hasattr(KINDS[lab].made_by, do)
         message = f"^{do} has no option 'bogus'" if has_method else "cannot ask"
-        with pytest.raises(ValueError, match=message):
+        # The tests' configuration turns warnings into errors.
+        with pytest.raises((ValueError, UserWarning), match=message):
             Scenario.from_json(one_action(lab, do, options=options))
+
+
+def test_a_stored_scenario_with_an_ignored_option_still_plays():
+    with pytest.warns(UserWarning, match="kill has no option 'note'"):
+        stored = Scenario.from_json(one_action("sentinel", "kill", options={"note": "rack A"}))
+    with stored.play() as lab:
+        assert lab.place.state(stored.actions[-1].a) != "running"
 
 
 @pytest.mark.parametrize(

@@ -13,6 +13,8 @@ from redislab.labs.scenarios.kinds import KINDS, OBJECTS, OPTIONS
 from redislab.labs.scenarios.scenario import Scenario
 from tests.properties.strategies import any_input
 
+pytestmark = pytest.mark.filterwarnings(r"ignore:.*has no option.*\(ignored\)")
+
 AWKWARD_VALUES = [
     *(None, True, 0, -1, 3, 1e9, 1e308, 10**9, 10**400, float("nan"), float("inf")),
     *("", "redis-1", "\ud800", "\0", "a\nb", [], [[]], ["redis-1"], {}, {"a": {}}, {"packed": "?"}),

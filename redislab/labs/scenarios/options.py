@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import warnings
 from collections.abc import Callable
 from inspect import Parameter, signature
 from typing import Any
@@ -29,7 +30,10 @@ _FIELDS_OF_WRITE = {"rate": "rate", "at": "a"}
 
 
 def check_options(action: Action, kind: Kind) -> None:
-    """Raise ValueError if an option of an action is unknown, given twice, or missing."""
+    """Raise ValueError if an option of an action is unknown, given twice, or missing.
+
+    An option that the action would only ignore gets a warning, so that stored scenarios still play.
+    """
     do, options = action.do, action.options
     if do in _FIXED:
         known, required = list(_FIXED[do]), ["line"] if do == "say" else []
@@ -46,7 +50,9 @@ def check_options(action: Action, kind: Kind) -> None:
     for name in options:
         if name not in known:
             hint = meant(name, known) or f"; it takes {listed or 'none'}"
-            raise ValueError(f"{do} has no option {name!r:.60}{hint}")
+            problem = f"{do} has no option {name!r:.60}{hint}"
+            require(do in _FIXED, problem)
+            warnings.warn(f"{problem} (ignored)", stacklevel=3)
     for name in required:
         require(name in options, f"{do} needs the option {name!r}")
     # A client may first read these in a task that nobody waits for.
