@@ -12,6 +12,7 @@ import re
 import ssl
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field, replace
+from pathlib import Path
 from typing import Any
 from urllib.parse import unquote, unquote_plus
 
@@ -229,6 +230,8 @@ def _tls(options: Mapping[str, Any]) -> Tls:
     texts: dict[str, Any] = {
         ours: str(options[name]) for name, ours in _TLS_TEXTS.items() if options.get(name)
     }
+    # The load generator runs in another directory, and OpenSSL reads `cacertdir` only on demand.
+    texts |= {name: str(Path(it).absolute()) for name, it in texts.items() if name != "ciphers"}
     return Tls(
         **texts,
         insecure=not verifies,

@@ -17,13 +17,14 @@ import redis.asyncio
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
+from redislab.attached.connections import UNKNOWN_HOST
 from redislab.attached.directory import Node
-from redislab.attached.finding import SentinelFinder, sights_by_id
+from redislab.attached.finding import NOT_FOLLOWED, SentinelFinder, sights_by_id
 from redislab.attached.watcher import Watcher
 from redislab.cluster.slots import ALL
 from redislab.labs.base import ASK_SECONDS, Named
 from redislab.labs.cluster import CLIENT_TIMEOUT_SECONDS, ClusterLab
-from redislab.labs.clusterstate import Sight
+from redislab.labs.clusterstate import ClusterSnapshot, Member, Sight
 from redislab.labs.clusterwriter import ClusterWriter
 from redislab.labs.network import NetworkLab
 from redislab.labs.refusals import refusal
@@ -82,6 +83,20 @@ class Backend(RecordedLab):
     def _observer(self, name: str) -> redis.Redis:
         return cast("redis.Redis", self.observer(name))
 
+    def _unasked(self, name: str) -> str:
+        """Return the state of a node that the lab does not ask, or else an empty string.
+
+        Such a node is not down: one that its peers have trouble with counts as silent.
+        """
+        problem = self.members.named(name).problem
+        if not problem or self.watcher.member(name).trouble:
+            return ""
+        return "not followed" if problem.endswith(NOT_FOLLOWED) else "not reached"
+
+    def _snapshot_of(self, handle: NodeHandle) -> NodeSnapshot:
+        node = super()._snapshot_of(handle)
+        return node if node.up else replace(node, state=self._unasked(node.name) or node.state)
+
     def _followers(self, nodes: Sequence[NodeSnapshot]) -> tuple[Follower, ...]:
         by_name = {each.name: each for each in nodes}
         by_address = {
@@ -126,7 +141,10 @@ class ReplicasBackend(Backend, ReplicationLab):
         """
         name = self.snapshot().master
         if not name:
-            reasons = ["no server of this lab is a master", *self.watcher.unreachable.values()]
+            reasons = [
+                "no server of this lab is a master",
+                *self.watcher.finder.unreachable.values(),
+            ]
             raise refusal(LookupError("; ".join(reasons)), "No master can be reached.")
         return self.nodes[name]
 
@@ -163,6 +181,10 @@ class SentinelsBackend(Backend, SentinelLab):
     def _new_writer(self, name: str, **options: Any) -> Writer:
         return _SentinelWriter(self, name, **options)
 
+    def _opinion(self, handle: NodeHandle) -> Opinion:
+        found = super()._opinion(handle)
+        return found if found.up else replace(found, state=self._unasked(found.name) or found.state)
+
     def _ask_opinion(self, client: Any, known: Opinion) -> Opinion:
         """Votes come from events: the command that reads them is the one that asks for a vote."""
         master, info = client.sentinel_master(self.service), client.info("sentinel")
@@ -188,6 +210,14 @@ class ClusterBackend(Backend, ClusterLab):
         """The ID of a node, 40 hexadecimal digits."""
         return self.members.named(self.find(node).name).id
 
+    def client(self, node: Named | None = None, **options: Any) -> Any:
+        """A blocking `RedisCluster` from redis-py, or a client that stays with `node`."""
+        return super().client(node, **(_with_hosts(options) if node is None else options))
+
+    def async_client(self, node: Named | None = None, **options: Any) -> Any:
+        """The same for asyncio."""
+        return super().async_client(node, **(_with_hosts(options) if node is None else options))
+
     def slot_client(self, *, at: str = CLIENT, **options: Any) -> SlotClient:
         """An asyncio client that shows its slot map, and counts redirections."""
         timeouts = ("socket_timeout", "socket_connect_timeout")
@@ -198,6 +228,19 @@ class ClusterBackend(Backend, ClusterLab):
             return self._world.async_client(self.members.name_at(where), at, **options)
 
         return SlotClient(connect, [self._seed_address(name) for name in self._seeds()])
+
+    def glance(self) -> ClusterSnapshot:
+        """A snapshot for a picture, in which peers speak for nodes that the lab does not ask."""
+        now: ClusterSnapshot = super().glance()
+
+        def completed(member: Member) -> Member:
+            name = member.node.name
+            reports = [each.sights[name] for each in now.members if name in each.sights]
+            if member.sights or not reports or not self.members.named(name).problem:
+                return member
+            return replace(member, sights={name: max(reports, key=lambda each: each.epoch)})
+
+        return replace(now, members=tuple(map(completed, now.members)))
 
     def reigns(self, slot: int) -> list[Reign]:
         """Which node was the master of a slot when, as far as was seen, to a second."""
@@ -266,6 +309,11 @@ class _SentinelWriter(Writer):
 class _ClusterWriter(ClusterWriter):
     def _node_at(self, where: Address) -> str:
         return cast("Backend", self._lab).members.name_at(where)
+
+
+def _with_hosts(options: dict[str, Any]) -> dict[str, Any]:
+    """Let redis-py read a slot map without hosts, as with the endpoint type `unknown-endpoint`."""
+    return {"address_remap": lambda where: (where[0] or UNKNOWN_HOST, where[1]), **options}
 
 
 def _share_a_stream(one: NodeSnapshot, other: NodeSnapshot) -> bool:

@@ -15,16 +15,19 @@ from html import escape
 from typing import TYPE_CHECKING, Any, NoReturn, Self, cast
 
 import redis
+from redis.backoff import NoBackoff
 from redis.exceptions import MovedError
+from redis.retry import Retry
 
 from redislab.attached import rules
 from redislab.attached.backends import (
     Backend,
 )
-from redislab.attached.connections import NodeTalk
+from redislab.attached.connections import CONNECT_SECONDS, NodeTalk
 from redislab.attached.directory import Node
 from redislab.attached.finding import ReplicationFinder
 from redislab.attached.offering import Call, Offered
+from redislab.attached.recognizing import UnverifiedError
 from redislab.attached.rules import DrillsOffError
 from redislab.attached.world import OutsideWorld, refuse
 from redislab.labs.base import Lab, Named
@@ -203,6 +206,7 @@ class AttachedLab:
         Raises:
             DrillsOffError: This would be a load, and drills are not allowed.
             ValueError: There is no such test.
+            LookupError: It would write, and no master can be reached.
         """
         from redislab import benchmark
 
@@ -213,12 +217,44 @@ class AttachedLab:
         if heavy := rules.heavy_option(options):
             shown = f"={options[heavy]}" if isinstance(options[heavy], int | float) else ""
             self._drill(f"a load with {heavy}{shown}")
+        if node is None and _may_write(test):
+            node = self._writable()
         target = self._node(node)
         words = self._words(test, target.name, int(options.pop("payload", 3)))
         where = self._world.connector.load_settings(self._world.access_of(target), target)
-        result = benchmark.run(benchmark.settings_for(words, **(where | options)))
+        settings = benchmark.settings_for(words, **(where | options))
+        self._verify(target, benchmark.ConnectError)
+        result = benchmark.run(settings)
         tls = result.settings.tls and replace(result.settings.tls, key_password=None)
         return replace(result, settings=replace(result.settings, password=None, tls=tls))
+
+    def _writable(self) -> Named | None:
+        """Return the node for a load that writes. None is the default node."""
+        return None
+
+    def _verify(self, node: Node, error: type[Exception]) -> None:
+        """Verify a node on a new connection, for callers whose own connections cannot do it.
+
+        Raises:
+            redis.ConnectionError: It is another server. If none answers, `error` is raised.
+        """
+        node.route()
+        kind = self._world.connector.blocking(self._world.access_of(node), lambda _: node)
+        connection = kind(
+            host=node.endpoint.host,
+            port=node.endpoint.port,
+            protocol=2,
+            socket_timeout=CONNECT_SECONDS,
+            retry=Retry(NoBackoff(), 0),
+        )
+        try:
+            connection.connect()  # type: ignore[no-untyped-call]
+        except UnverifiedError:
+            raise
+        except redis.RedisError as failure:
+            raise error(str(failure)) from failure
+        finally:
+            connection.disconnect()  # type: ignore[no-untyped-call]
 
     def _words(self, test: str | Sequence[str | bytes], node: str, payload: int) -> list[Any]:
         if not isinstance(test, str):
@@ -290,7 +326,9 @@ class AttachedLab:
         silence_s: float = SILENCE_S,
     ) -> bytes:
         """Send raw bytes on a new connection, without a login, and return what comes back."""
-        endpoint = self._node(node).route()
+        target = self._node(node)
+        self._verify(target, ConnectionError)
+        endpoint = target.route()
 
         async def send() -> bytes:
             streams = await self._world.connector.open(endpoint)
@@ -301,9 +339,9 @@ class AttachedLab:
     def _talk(self, node: Named | None, password: str | None, *, timeout_s: float | None) -> Talk:
         target = self._node(node)
         access = self._world.access_of(target)
-        if password is not None:
-            access = access.with_login(access.username, password)
-        return NodeTalk(target, access, self._world.connector, timeout_s=timeout_s)
+        return NodeTalk(
+            target, access, self._world.connector, password=password, timeout_s=timeout_s
+        )
 
     def _node(self, node: Named | None) -> Node:
         return self._world.members.named(self._backend.name_of(node))
@@ -349,6 +387,13 @@ class AttachedLab:
     cut = partition = delay = drop = heal = files = put_files = disk = refuse
     fork = from_scenario = say_again = refuse
 
+    def failover(self, *_nodes: Any, **_options: Any) -> None:
+        """Raise WorldError: only Sentinels and clusters can be asked for a failover."""
+        raise WorldError(
+            "a failover needs Sentinels or a cluster, and this lab has neither. If Sentinels watch"
+            " these servers, attach to one of them"
+        )
+
     def scenario(self) -> NoReturn:
         """Raise ValueError: what happened to these servers cannot be replayed."""
         raise ValueError("servers that run elsewhere have no scenario")
@@ -356,6 +401,12 @@ class AttachedLab:
     def benchmark(self, *_words: str, **_options: Any) -> NoReturn:
         """Raise WorldError: it would write keys that are not the lab's own. Use `measure`."""
         raise WorldError("a benchmark leaves keys behind that nobody knows: use lab.measure")
+
+
+def _may_write(test: str | Sequence[str | bytes]) -> bool:
+    if isinstance(test, str):
+        return test.upper() == "SET"
+    return any(rules.is_write(rules.command_word(word)) for word in test[:1])
 
 
 # `%redis` finds a notebook's lab by its type. A virtual subclass inherits nothing.

@@ -2,6 +2,7 @@
 
 redis-py's blocking and asyncio clients, `cli` and the load generator all get theirs from a
 `Connector`. The password is put in by the connection, so no client or pool has it in its `repr`.
+A connection to a node verifies the server's identity before it carries a caller's first command.
 """
 
 from __future__ import annotations
@@ -10,14 +11,17 @@ import asyncio
 import socket
 import ssl
 from collections.abc import Awaitable, Callable, Sequence
+from contextlib import suppress
 from dataclasses import replace
 from typing import Any, TypeVar
 
 import redis
 import redis.asyncio
+from redis.exceptions import AskError
 
 from redislab.attached.addresses import Access, AddressError
 from redislab.attached.directory import Endpoint, Node, ip_addresses
+from redislab.attached.recognizing import UnverifiedError, refused_check, verification
 from redislab.benchmark.connection import tls_context
 from redislab.benchmark.settings import Tls
 from redislab.labs.talk import Talk
@@ -30,8 +34,11 @@ T = TypeVar("T")
 CONNECT_SECONDS = 10.0
 HIDDEN = "(hidden)"
 
-Route = Callable[[Address], Endpoint]
-"""Turns the address that a client asks for into the endpoint to connect to."""
+UNKNOWN_HOST = "unknown.invalid"
+"""Stands for a host that a cluster leaves out, since redis-py needs one. It is never looked up."""
+
+Route = Callable[[Address], Node | Endpoint]
+"""Turns the address that a client asks for into a node, or into an unverified endpoint."""
 
 
 class Connector:
@@ -90,14 +97,24 @@ class Connector:
 
 
 class NodeTalk(Talk):
-    """The connection behind `cli` and `%redis`, which logs in and selects the database."""
+    """The connection behind `cli` and `%redis`: it logs in, verifies, and selects the database.
+
+    It verifies the server with the lab's login, and then switches to `password` if there is one.
+    """
 
     def __init__(
-        self, node: Node, access: Access, connector: Connector, *, timeout_s: float | None
+        self,
+        node: Node,
+        access: Access,
+        connector: Connector,
+        *,
+        password: str | None,
+        timeout_s: float | None,
     ) -> None:
         handle = NodeHandle(node.name, node.endpoint.host, node.endpoint.port)
         super().__init__(handle, timeout_s=timeout_s)
         self._target, self._access, self._connector = node, access, connector
+        self._own_login = None if password is None else access.with_login(access.username, password)
 
     async def ask(self, words: Sequence[bytes]) -> Reply:
         """Send a request and return its reply."""
@@ -109,14 +126,55 @@ class NodeTalk(Talk):
         self._parser = ReplyParser()
         self._streams = await self._connector.open(self._target.endpoint)
         access = self._access
-        if access.username or access.password:
-            # If it is refused, the reply to the next command says so, as in redis-cli.
-            user = [access.username.encode()] if access.username else []
-            await self._request([b"AUTH", *user, (access.password or "").encode()])
+        if words := _auth(access):  # if it is refused, the reply to the next command says so
+            await self._request([word.encode() for word in words])
+        steps = verification(self._target)
+        try:
+            with suppress(StopIteration):
+                words = next(steps)
+                while True:
+                    words = steps.send(await self._require(words))
+        except UnverifiedError as failure:
+            raise ConnectionError(str(failure)) from None
+        if self._own_login is not None:
+            await self._require(_auth(self._own_login) or ("AUTH", ""))
         if access.db:
-            reply = await self._request([b"SELECT", b"%d" % access.db])
-            if reply.is_error:  # the command would run in the wrong database
-                raise ConnectionError((reply.text or b"").decode(errors="replace"))
+            await self._require(("SELECT", str(access.db)))
+
+    async def _require(self, words: Sequence[str]) -> str:
+        """Send a command without which the caller's would run in the wrong place."""
+        reply = await self._request([word.encode() for word in words])
+        text = _decoded(reply.text or b"")
+        if reply.is_error:
+            raise ConnectionError(text.partition(", with args")[0])
+        return text
+
+
+def _auth(access: Access) -> tuple[str, ...]:
+    """Return the command that logs in; empty if there is no login."""
+    if not access.username and not access.password:
+        return ()
+    return "AUTH", *([access.username] if access.username else []), access.password or ""
+
+
+def _decoded(reply: object) -> str:
+    return reply.decode(errors="replace") if isinstance(reply, bytes) else str(reply)
+
+
+def _endpoint(target: Node | Endpoint) -> Endpoint:
+    return target.route() if isinstance(target, Node) else target
+
+
+def _has_other_login(access: Access, connection: Any) -> bool:
+    """Whether the caller logs in as another user, who may not have the right to ask for INFO."""
+    own = connection.username, connection.password
+    return bool(connection.credential_provider) or own != _login(access.username, access.password)
+
+
+def _name_the_host(redirect: AskError) -> None:
+    """Complete a MOVED or ASK that has only a port."""
+    if not redirect.host:
+        redirect.host, _ = redirect.node_addr = UNKNOWN_HOST, redirect.port
 
 
 def _login(username: str | None, password: str | None) -> tuple[str | None, str | None]:
@@ -191,7 +249,8 @@ class _Blocking(redis.Connection):
 
     def _connect(self) -> socket.socket:
         asked = self.host, self.port
-        endpoint = self.route(asked)
+        self._target = self.route(asked)
+        endpoint = _endpoint(self._target)
         self.host, self.port = endpoint.host, endpoint.port
         try:
             sock: socket.socket = super()._connect()  # type: ignore[no-untyped-call]
@@ -204,10 +263,53 @@ class _Blocking(redis.Connection):
 
     def on_connect_check_health(self, check_health: bool = True) -> None:
         try:
-            return super().on_connect_check_health(check_health)  # type: ignore[no-any-return]
+            return self._handshake(check_health)
         except (redis.ResponseError, redis.AuthenticationError) as failure:
             error = _without_password(failure, self.password)
+        except BaseException:
+            # redis-py would keep the connection, unverified, after an interrupt.
+            self.disconnect()  # type: ignore[no-untyped-call]
+            raise
         raise error  # outside the handler, or the original would be its context
+
+    def _handshake(self, check_health: bool) -> None:
+        if not _has_other_login(self.access, self):
+            super().on_connect_check_health(check_health)
+            self._verify()
+            return
+        self._parser.on_connect(self)
+        if words := _auth(self.access):
+            with suppress(redis.ResponseError):  # the server may need no password
+                self._ask(words)
+        self._verify()
+        super().on_connect_check_health(check_health)
+
+    def _verify(self) -> None:
+        if isinstance(node := self._target, Node):
+            steps = verification(node)
+            try:
+                with suppress(StopIteration):
+                    words = next(steps)
+                    while True:
+                        words = steps.send(self._ask(words))
+            except redis.ResponseError as failure:
+                raise refused_check(node, failure) from None
+
+    def _ask(self, words: Sequence[str]) -> str:
+        self.send_command(*words, check_health=False)  # type: ignore[no-untyped-call]
+        return _decoded(self.read_response(disable_decoding=True))
+
+    def send_packed_command(self, command: Any, check_health: bool = True) -> None:
+        if getattr(self, "_sock", None):  # the lab may have dropped the node since it was verified
+            _endpoint(self._target)
+        super().send_packed_command(command, check_health)  # type: ignore[no-untyped-call]
+
+    def read_response(self, *args: Any, **options: Any) -> Any:
+        try:
+            return super().read_response(*args, **options)
+        except AskError as redirect:
+            _name_the_host(redirect)
+            raise
 
 
 class _Asynchronous(redis.asyncio.Connection):
@@ -228,16 +330,54 @@ class _Asynchronous(redis.asyncio.Connection):
             self._dialed = where
             await connect()  # type: ignore[no-untyped-call]
 
-        await _dial(self.route((self.host, self.port)), connect_to, self.socket_connect_timeout)
+        self._target = self.route((self.host, self.port))
+        await _dial(_endpoint(self._target), connect_to, self.socket_connect_timeout)
 
     async def on_connect_check_health(self, check_health: bool = True) -> None:
         try:
-            return await super().on_connect_check_health(check_health)
+            return await self._handshake(check_health)
         except (redis.ResponseError, redis.AuthenticationError) as failure:
             error = _without_password(failure, self.password)
+        except BaseException:
+            await self.disconnect(nowait=True)  # redis-py would keep it, unverified, if cancelled
+            raise
         raise error  # outside the handler, or the original would be its context
 
+    async def _handshake(self, check_health: bool) -> None:
+        if not _has_other_login(self.access, self):
+            await super().on_connect_check_health(check_health)
+            await self._verify()
+            return
+        self._parser.on_connect(self)  # type: ignore[no-untyped-call]
+        if words := _auth(self.access):
+            with suppress(redis.ResponseError):  # the server may need no password
+                await self._ask(words)
+        await self._verify()
+        await super().on_connect_check_health(check_health)
+
+    async def _verify(self) -> None:
+        if isinstance(node := self._target, Node):
+            steps = verification(node)
+            try:
+                with suppress(StopIteration):
+                    words = next(steps)
+                    while True:
+                        words = steps.send(await self._ask(words))
+            except redis.ResponseError as failure:
+                raise refused_check(node, failure) from None
+
+    async def _ask(self, words: Sequence[str]) -> str:
+        await self.send_command(*words, check_health=False)
+        return _decoded(await self.read_response(disable_decoding=True))
+
     async def send_packed_command(self, command: Any, check_health: bool = True) -> None:
-        # A writer may have reconnected before the lab saw that another server has the address.
-        self.route((self.host, self.port))
+        if self.is_connected:  # the lab may have dropped the node since it was verified
+            _endpoint(self._target)
         await super().send_packed_command(command, check_health)
+
+    async def read_response(self, *args: Any, **options: Any) -> Any:
+        try:
+            return await super().read_response(*args, **options)
+        except AskError as redirect:
+            _name_the_host(redirect)
+            raise

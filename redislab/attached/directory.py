@@ -13,6 +13,7 @@ from dataclasses import dataclass
 import redis
 
 from redislab.attached.addresses import written
+from redislab.attached.recognizing import Evidence
 from redislab.worlds.base import Address
 from redislab.worlds.programs import Server
 
@@ -56,6 +57,7 @@ class Node:
         announced: The address that its peers use.
         problem: Why the lab must not connect to it. Empty once it has proved its identity.
         server: Which program it is.
+        evidence: What new connections recognize it by. None until it has proved its identity.
     """
 
     endpoint: Endpoint
@@ -67,6 +69,7 @@ class Node:
     announced: Address | None = None
     problem: str = ""
     server: Server = UNKNOWN
+    evidence: Evidence | None = None
 
     def route(self) -> Endpoint:
         """Return the endpoint, or raise redis.ConnectionError if it must not be used."""
@@ -121,12 +124,13 @@ class Directory:
         node = self.announced_at(address)
         return node.name if node is not None and node.name else written(address)
 
-    def route(self, address: Address) -> Endpoint:
-        """Return the endpoint for an announced address, or raise redis.ConnectionError."""
+    def route(self, address: Address) -> Node:
+        """Return the usable node at an announced address, or raise redis.ConnectionError."""
         node = self.announced_at(address)
         if node is None:
             raise redis.ConnectionError(f"{written(address)} is not a known server of this lab")
-        return node.route()
+        node.route()
+        return node
 
 
 def endpoints_of(address: Address) -> list[Endpoint]:

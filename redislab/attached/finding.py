@@ -8,15 +8,18 @@ ID; and a server that answers at several addresses is one node.
 from __future__ import annotations
 
 import asyncio
+import time
 from abc import ABC, abstractmethod
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 import redis
 
 from redislab.attached.addresses import written
 from redislab.attached.directory import Endpoint, Node
-from redislab.attached.probing import Failure, Identity, Kind, Prober, mode_of
+from redislab.attached.probing import Failure, Identity, Prober, mode_of
+from redislab.attached.recognizing import Evidence, Kind, as_text, unrelated
 from redislab.attached.topology import Member, Topology, with_memory
 from redislab.attached.world import OutsideWorld
 from redislab.labs.clusterstate import Sight, read_sights
@@ -26,6 +29,8 @@ RETRY_SECONDS = 2.0
 """Between two attempts at an address where nothing answers."""
 RETRY_DENIED_SECONDS = 30.0
 """The same where another server answers, or the login is refused."""
+
+NOT_FOLLOWED = "was announced, and the lab was attached with follow=False"
 
 Probed = Identity | Failure
 
@@ -104,12 +109,13 @@ class Finder(ABC):
     ) -> Probed:
         """Identify the server at an endpoint if `expected` is its ID or its replication ID."""
         if not self._follow and endpoint not in self._given:
-            return Failure(f"{endpoint} was announced, and the lab was attached with follow=False")
+            return Failure(f"{endpoint} {NOT_FOLLOWED}")
         if not expected:
             return Failure(f"{endpoint} was announced without an ID to recognize the server by")
         if failure := self._recent_failure(endpoint, expected):
             return failure
         world = self._world
+        await self._prober.hang_up(endpoint)  # an old connection may lead elsewhere than a new one
         found = await self._prober.identify(
             endpoint, world.sentinel_access if is_sentinel else world.access
         )
@@ -118,8 +124,12 @@ class Finder(ABC):
             if expected in {found.id, found.replication_id} or is_nameless_sentinel:
                 return found
             await self._prober.hang_up(endpoint)
-            self._remember(endpoint, expected, Failure(_unrelated(endpoint), is_denied=True))
-            return Failure(_unrelated(endpoint))
+            self._remember(
+                endpoint,
+                expected,
+                Failure(unrelated(endpoint), is_denied=endpoint not in self._given),
+            )
+            return Failure(unrelated(endpoint))
         self._remember(endpoint, expected, found)
         return found
 
@@ -131,9 +141,19 @@ class Finder(ABC):
             node = self._members.add(Node(found.endpoint, found.kind == "sentinel"))
         if node.problem or not node.run_id or (is_given and not node.is_given):
             node.endpoint, node.is_given = found.endpoint, is_given
+        self._record(node, found)
+        return node
+
+    def _record(self, node: Node, found: Identity) -> None:
+        """Note which process a node is now, so that new connections can recognize it."""
+        info, old = as_text(found.info), node.evidence
+        offset = int(info.get("master_repl_offset", 0))
+        if old is not None and old.info.get("master_replid") == info.get("master_replid"):
+            offset = old.first_offset
+        needs_peer = self.kind == "servers" and not node.is_given
+        node.evidence = Evidence(found.kind, info, found.asked_at, offset, needs_peer)
         node.id, node.run_id = found.id or node.id, found.run_id
         node.server, node.problem = found.server, ""
-        return node
 
     async def _locate(
         self,
@@ -149,9 +169,13 @@ class Finder(ABC):
         if node is None and not members.is_cluster:  # a restart changes the run ID
             node = members.aliases.get(announced[0])
         given = next((each for each in self._answering if node_id and each.id == node_id), None)
-        if given is not None and (node is None or node.problem or not node.is_given):
-            node = self._admit(given, node)
-        elif node is None or node.problem or node_id not in {"", node.id}:
+        if given is not None and (node is None or not node.is_given):
+            found: Probed = given
+            if self._last:  # the address may have changed hands since
+                found = await self._verify(given.endpoint, node_id, is_sentinel=is_sentinel)
+            if isinstance(found, Identity):
+                node = self._admit(found, node)
+        if node is None or node.problem or node_id not in {"", node.id}:
             candidates = [node.endpoint] if node is not None and node.is_given else []
             candidates += [Endpoint.at(each) for each in announced if each[0]]
             reasons = []
@@ -186,7 +210,7 @@ class Finder(ABC):
         raise refusal or NoAnswerError(_silence(nodes))
 
     async def _ask(self, node: Node, *words: str) -> Any:
-        return await self._prober.ask(node.route(), self._world.access_of(node), *words)
+        return await self._prober.ask(node, self._world.access_of(node), *words)
 
 
 class ReplicationFinder(Finder):
@@ -200,6 +224,7 @@ class ReplicationFinder(Finder):
     kind = "servers"
     has_peers = False
     is_sharded = False
+    _replaced: frozenset[Node] = frozenset()
 
     async def _look(self) -> Topology:
         answers = await self._ask_members() if self._last else self._admit_given()
@@ -240,18 +265,24 @@ class ReplicationFinder(Finder):
         return answers
 
     async def _ask_members(self) -> dict[Node, Identity]:
-        """Ask every node. After a restart, one at an announced address must prove itself again."""
+        """Ask every node. One with a new run ID needs evidence of its own, or a peer's."""
         nodes, access = list(self._members.nodes), self._world.access
+        for node in nodes:
+            if node.problem and node not in self._replaced:  # a new connection has noticed it
+                await self._prober.hang_up(node.endpoint)
         found = await asyncio.gather(*(self._prober.identify(n.endpoint, access) for n in nodes))
         answers = {n: it for n, it in zip(nodes, found, strict=True) if isinstance(it, Identity)}
-        trusted = [n for n, it in answers.items() if n.is_given or it.run_id == n.run_id]
+        trusted = [
+            n for n, it in answers.items() if n.evidence and n.evidence.accepts(as_text(it.info))
+        ]
         streams = {answers[node].replication_id for node in trusted} - {""}
         for node, each in list(answers.items()):
             if node in trusted or each.replication_id in streams:
-                node.id, node.run_id, node.problem = each.id, each.run_id, ""
+                self._record(node, each)
             else:
-                node.problem = _unrelated(node.endpoint)
+                node.problem = unrelated(node.endpoint)
                 del answers[node]
+        self._replaced = frozenset(node for node in nodes if node.problem)
         return answers
 
     def _missing(self, answers: Mapping[Node, Identity]) -> dict[Endpoint, str]:
@@ -297,6 +328,7 @@ class SentinelFinder(Finder):
         if not self._last:
             self._admit(next(each for each in self._answering if each.kind == "sentinel"))
         sentinels = [node for node in self._members.nodes if node.is_sentinel]
+        asked_at = time.time()
         asked, rows = await self._ask_any(sentinels, "SENTINEL", "MASTERS")
         row = self._choose([_pairs(each) for each in rows])
         replicas, others = [
@@ -312,6 +344,10 @@ class SentinelFinder(Finder):
             *(self._locate(it["runid"], [_where(it)], replication_id=stream) for it in replicas),
             *(self._locate(it["runid"], [_where(it)], is_sentinel=True) for it in others),
         )
+        for node, it in zip([master, *nodes], [row, *replicas], strict=False):
+            if node.evidence is not None and node.run_id == it["runid"]:
+                alive_at = max(node.evidence.alive_at, asked_at - int(it["info-refresh"]) / 1000)
+                node.evidence = replace(node.evidence, alive_at=alive_at)
         listed = [
             (master, Member("master", trouble=_trouble(row))),
             *zip(nodes, (Member("replica", master, _trouble(it)) for it in replicas), strict=False),
@@ -366,7 +402,7 @@ class ClusterFinder(Finder):
         found = {}
         for node, sight in zip(nodes, sights, strict=True):
             if "noaddr" in sight.flags:
-                node.problem = _unrelated(node.endpoint)
+                node.problem = unrelated(node.endpoint)
             found[node] = Member(
                 "master" if "master" in sight.flags else "replica",
                 members.with_id(sight.master),
@@ -393,10 +429,6 @@ def _announced(field: str) -> list[Address]:
     numeric, hostname, *_ = (*field.split(","), "")
     ip, _, port = numeric.partition("@")[0].rpartition(":")
     return [(host, int(port)) for host in ([hostname, ip] if hostname else [ip])]
-
-
-def _unrelated(endpoint: Endpoint) -> str:
-    return f"{endpoint} leads to an unrelated server from here"
 
 
 def _silence(nodes: Sequence[Node]) -> str:

@@ -85,6 +85,9 @@ class AttachedReplicas(AttachedLab):
 
         return replicas_view(self, name)
 
+    def _writable(self) -> Named:
+        return self.master
+
     promote = follow = add_replica = write_for = repair = refuse
 
 
@@ -173,8 +176,8 @@ class AttachedCluster(_AttachedFailover):
         return cluster_view(self)
 
     def _key_at(self, node: str, name: str) -> str:
-        self._node(node).route()  # says why, if it is unreachable
         slots = self.ask().claims().get(node)
+        self._node(node).route()  # says why, if it is unreachable
         if not slots:
             raise refusal(ValueError(f"{node} serves no slots: measure a master"))
         keys = (f"{self.keys_prefix}{name}:{{{number}}}" for number in range(1_000_000))

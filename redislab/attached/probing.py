@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Mapping
 from contextlib import suppress
 from dataclasses import dataclass
-from typing import Any, Literal
+from typing import Any
 
 import redis
 import redis.asyncio
@@ -14,14 +15,13 @@ from redis.backoff import NoBackoff
 from redis.exceptions import NoPermissionError
 
 from redislab.attached.addresses import Access
-from redislab.attached.directory import UNKNOWN, Endpoint
+from redislab.attached.directory import UNKNOWN, Endpoint, Node
+from redislab.attached.recognizing import Kind, own_id
 from redislab.attached.world import OutsideWorld
 from redislab.worlds.common import stock_async_client
 from redislab.worlds.programs import Server
 
 ANSWER_SECONDS = 2.0
-
-Kind = Literal["servers", "sentinel", "cluster"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,12 +33,14 @@ class Identity:
         kind: What it is part of. A cluster node that refuses CLUSTER NODES counts as "servers".
         id: What its peers know it by; see `Node`.
         info: Its INFO.
+        asked_at: When the question was sent, by the wall clock.
     """
 
     endpoint: Endpoint
     kind: Kind
     id: str
     info: Mapping[str, Any]
+    asked_at: float
 
     @property
     def run_id(self) -> str:
@@ -84,29 +86,29 @@ class Prober:
 
     def __init__(self, world: OutsideWorld) -> None:
         self._world = world
-        self._clients: dict[tuple[Endpoint, Access], redis.asyncio.Redis] = {}
+        self._clients: dict[tuple[Endpoint | Node, Access], redis.asyncio.Redis] = {}
 
     async def identify(self, endpoint: Endpoint, access: Access) -> Identity | Failure:
         """Ask who is at an endpoint."""
+        asked_at = time.time()
         try:
             info = await self.ask(endpoint, access, "INFO")
             mode = mode_of(info)
             # Either question may be forbidden, and the lab works with what it has.
             with suppress(redis.ResponseError):
                 if mode == "cluster":
-                    lines = str(await self.ask(endpoint, access, "CLUSTER", "NODES")).splitlines()
-                    for words in (line.split() for line in lines):
-                        if len(words) > 2 and "myself" in words[2].split(","):
-                            return Identity(endpoint, "cluster", words[0], info)
+                    nodes = await self.ask(endpoint, access, "CLUSTER", "NODES")
+                    if node_id := own_id(str(nodes)):
+                        return Identity(endpoint, "cluster", node_id, info, asked_at)
                 if mode == "sentinel":
-                    own_id = await self.ask(endpoint, access, "SENTINEL", "MYID")
-                    return Identity(endpoint, "sentinel", str(own_id), info)
+                    sentinel_id = await self.ask(endpoint, access, "SENTINEL", "MYID")
+                    return Identity(endpoint, "sentinel", str(sentinel_id), info, asked_at)
         except (redis.RedisError, OSError) as failure:
             is_denied = isinstance(failure, redis.AuthenticationError | NoPermissionError)
             return Failure(f"{endpoint} {_explain(failure, access)}", is_denied)
         if mode == "sentinel":
-            return Identity(endpoint, "sentinel", "", info)
-        return Identity(endpoint, "servers", str(info.get("run_id", "")), info)
+            return Identity(endpoint, "sentinel", "", info, asked_at)
+        return Identity(endpoint, "servers", str(info.get("run_id", "")), info, asked_at)
 
     async def introduce(self, endpoint: Endpoint) -> Identity | Failure:
         """Identify an endpoint that the user gave, which may be a server or a Sentinel.
@@ -126,9 +128,9 @@ class Prober:
                 return found
         return first
 
-    async def ask(self, endpoint: Endpoint, access: Access, *words: object) -> Any:
+    async def ask(self, target: Endpoint | Node, access: Access, *words: object) -> Any:
         """Send a command, and return the reply; raises redis.RedisError or OSError."""
-        client: Any = self.client(endpoint, access)
+        client: Any = self.client(target, access)
         try:
             return await client.execute_command(*words)
         except (redis.RedisError, OSError):
@@ -144,10 +146,11 @@ class Prober:
                 with suppress(redis.RedisError, OSError):
                     await client.connection_pool.disconnect(inuse_connections=False)
 
-    def client(self, endpoint: Endpoint, access: Access) -> redis.asyncio.Redis:
-        """Return the client for an endpoint. It selects no database."""
-        client = self._clients.get((endpoint, access))
+    def client(self, target: Endpoint | Node, access: Access) -> redis.asyncio.Redis:
+        """Return a client that selects no database. That of a node verifies its connections."""
+        client = self._clients.get((target, access))
         if client is None:
+            endpoint = target.endpoint if isinstance(target, Node) else target
             options: dict[str, Any] = {
                 "protocol": 2,
                 "decode_responses": True,
@@ -156,9 +159,9 @@ class Prober:
                 "socket_connect_timeout": ANSWER_SECONDS,
                 "retry": Retry(NoBackoff(), 0),
             }
-            kind = self._world.connector.asynchronous(access, lambda _: endpoint)
+            kind = self._world.connector.asynchronous(access, lambda _: target)
             client = stock_async_client(kind, endpoint.host, endpoint.port, options)
-            self._clients[endpoint, access] = client
+            self._clients[target, access] = client
             self._world.keep(client)
         return client
 

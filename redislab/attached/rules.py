@@ -51,6 +51,12 @@ def is_plain_read(command: str) -> bool:
     return not any(category in fact.categories for category in _RISKY_CATEGORIES)
 
 
+def is_write(command: str) -> bool:
+    """Whether Redis flags a command as one that writes."""
+    fact = COMMANDS.get(command.lower().encode(errors="replace"))
+    return fact is not None and "write" in fact.flags
+
+
 def heavy_option(options: Mapping[str, Any]) -> str | None:
     """Return the first option of `measure` that makes it more than a light load."""
     defaults = {"requests": None, "keepalive": True, "tracking": False}

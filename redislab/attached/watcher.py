@@ -84,7 +84,8 @@ class Watcher:
             ) from None
         except redis.RedisError as failure:
             raise ConnectionError(f"cannot list the servers: {failure}") from None
-        await self._check_access(next(iter(topology)), follow=follow)
+        await self._check_login(next(iter(topology)), follow=follow)
+        await self._check_database(topology)
         self._take(topology)
         self._start(self._keep_looking())
 
@@ -105,26 +106,32 @@ class Watcher:
             if isinstance(each, Identity) or (at.name, at.port) not in reached
         }
 
-    async def _check_access(self, master: Node, *, follow: bool) -> None:
-        """Fail now, and not at every later call, if the login or the database is wrong."""
+    async def _check_login(self, master: Node, *, follow: bool) -> None:
+        """Fail now, and not at every later call, if only the Sentinels accept the login."""
+        if master.problem and self.finder.kind == "sentinel" and follow:
+            found = await self._prober.identify(master.endpoint, self.world.access)
+            if isinstance(found, Failure) and found.is_denied:
+                raise ConnectionError(
+                    f"the Sentinels answer, but {found.reason}; the Sentinels' own password"
+                    " goes into sentinel_password="
+                )
+
+    async def _check_database(self, topology: Topology) -> None:
+        """Fail now if the first server that can be reached does not have the database."""
         access = self.world.access
-        if master.problem:
-            if self.finder.kind == "sentinel" and follow:
-                found = await self._prober.identify(master.endpoint, access)
-                if isinstance(found, Failure) and found.is_denied:
-                    raise ConnectionError(
-                        f"the Sentinels answer, but {found.reason}; the Sentinels' own password"
-                        " goes into sentinel_password="
-                    )
-        elif access.db:
-            try:
-                await self._prober.ask(master.endpoint, access, "SELECT", access.db)
-            except NoPermissionError:
-                return  # watching needs no database
-            except redis.ResponseError as failure:
-                raise AddressError(f"{master.endpoint} has no such database: {failure}") from None
-            except (redis.RedisError, OSError):
-                return  # it is down, and that is worth watching
+        node = next((it for it in topology if not it.problem and not it.is_sentinel), None)
+        if node is None or not access.db:
+            return
+        missing = f"{node.endpoint} has no such database"
+        try:
+            await self._prober.ask(node.endpoint, access, "SELECT", access.db)
+        except NoPermissionError:  # watching needs no database
+            if self.finder.kind == "cluster" and node.server.name == "Redis":
+                raise AddressError(f"{missing}: a cluster has only database 0") from None
+        except redis.ResponseError as failure:
+            raise AddressError(f"{missing}: {failure}") from None
+        except (redis.RedisError, OSError):
+            return  # it is down, and that is worth watching
 
     def _take(self, now: Topology) -> None:
         """Name new nodes, and record what has happened since the last look."""
@@ -161,6 +168,7 @@ class Watcher:
                     self.world.journal.event("", "silent", str(failure))
                     self.changed += 1
                 is_silent = True
+                self._take(self.topology)  # an address may have changed hands
                 continue
             if is_silent:
                 self.world.journal.event("", "back", "servers answer again")
@@ -184,7 +192,7 @@ class Watcher:
     async def _listen(self, node: Node) -> None:
         finder = self.finder
         assert isinstance(finder, SentinelFinder), "only these have Sentinels"
-        client = self._prober.client(node.route(), self.world.sentinel_access)
+        client = self._prober.client(node, self.world.sentinel_access)
         is_electing = False
         async with client.pubsub(ignore_subscribe_messages=True) as listener:
             await listener.psubscribe("+*", "-*")

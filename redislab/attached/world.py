@@ -127,7 +127,7 @@ class OutsideWorld(RealWorld):
         target = self.members.named(str(node))
         access, where = self.access_of(target), target.endpoint
         super().connections(at, options)
-        kind = self.connector.blocking(access, lambda _: target.route())
+        kind = self.connector.blocking(access, lambda _: target)
         client = stock_client(kind, where.host, where.port, _complete(options, access))
         self.keep(client)
         return client
@@ -137,7 +137,7 @@ class OutsideWorld(RealWorld):
         target = self.members.named(str(node))
         access, where = self.access_of(target), target.endpoint
         super().async_connections(at, options)
-        kind = self.connector.asynchronous(access, lambda _: target.route())
+        kind = self.connector.asynchronous(access, lambda _: target)
         client = stock_async_client(kind, where.host, where.port, _complete(options, access))
         self.keep(client)
         return client

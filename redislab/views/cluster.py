@@ -34,12 +34,13 @@ class ClusterNodeState:
 
     Attributes:
         name: its name in the lab.
-        state: what the lab did to it: "running", "paused", "killed" ..., or "silent".
+        state: what the lab did to it: "running", "paused", "killed" ..., or "silent". An attached
+            lab also has "not followed" and "not reached", for nodes that only their peers describe.
         role: "master" or "replica".
         master: whom it follows; "" for a master.
         slots: how many it serves.
         epoch: of its slots.
-        keys: that it has.
+        keys: that it has; None if it was not asked.
         ok: whether it takes the cluster to be up.
         suspected_by: who takes it to be down, and is alone with that (PFAIL).
         failed_by: who takes it to have failed (FAIL).
@@ -52,7 +53,7 @@ class ClusterNodeState:
     master: str = ""
     slots: int = 0
     epoch: int = 0
-    keys: int = 0
+    keys: int | None = 0
     ok: bool = False
     suspected_by: tuple[str, ...] = ()
     failed_by: tuple[str, ...] = ()
@@ -79,17 +80,17 @@ def _state(
         "suspected_by": tuple(name for name, sight in seen.items() if sight.suspected),
         "failed_by": tuple(name for name, sight in seen.items() if sight.failed),
     }
+    state = "silent" if node.state == "running" else node.state
     if own is None:
-        state = "silent" if node.state == "running" else node.state
         return replace(before or ClusterNodeState(node.name, state), state=state, **opinions)
     return ClusterNodeState(
         name=node.name,
-        state=node.state,
+        state=node.state if node.up else state,
         role="replica" if own.master else "master",
         master=own.master,
         slots=own.count,
         epoch=own.epoch,
-        keys=node.keys,
+        keys=node.keys if node.up else None,
         ok=bool(member.ok),
         on_their_way=len(own.migrating) + len(own.importing),
         **opinions,

@@ -102,6 +102,12 @@ class Forwarder:
         self._threads = [Thread(target=self._accept, daemon=True)]
         self._threads[0].start()
 
+    def point_at(self, target):
+        """Lead to another port, and drop the open connections."""
+        self.target = target
+        for each in list(self._sockets):
+            _shut(each)
+
     def close(self):
         _shut(self._listener)
         self._threads[0].join()
@@ -145,6 +151,11 @@ def write_some(lab, count=12):
     until(lambda: len(writer.writes) > count, "the writer is stuck")
     writer.stop()
     return writer
+
+
+async def read_all(client, keys):
+    async with client:
+        return [await client.get(key) for key in keys]
 
 
 def chain_of(error):

@@ -1,6 +1,7 @@
 """Addresses are read as people write them, and no password comes out again."""
 
 import ssl
+from pathlib import Path
 
 import pytest
 
@@ -29,7 +30,7 @@ def test_addresses(told, found):
 def test_what_opens_the_door():
     _, access = read("rediss://ops:p%40ss%2Fw%3Ard@a:1,b:2/3", ssl_ca_certs="ca.crt")
     assert (access.username, access.password, access.db) == ("ops", "p@ss/w:rd", 3)
-    assert (access.tls.cacert, access.tls.insecure) == ("ca.crt", False)
+    assert (access.tls.cacert, access.tls.insecure) == (str(Path.cwd() / "ca.crt"), False)
     assert read("redis://:old@a", password="new")[1].password == "new"
 
 

@@ -8,6 +8,7 @@ from redislab.worlds.ports import free_port
 from tests.attached.servers import (
     PASSWORD,
     SENTINEL_PASSWORD,
+    read_all,
     until_linked,
     until_online,
     url,
@@ -57,7 +58,7 @@ def test_a_replica_whose_masters_address_leads_to_a_stranger(start, forward, str
     mapped.target = stranger.port  # the replica keeps its connection, and new ones go elsewhere
     with attach(replica.url) as lab:
         assert ports(lab) == [replica.port]
-        for call in (lab.writer, lab.client):
+        for call in (lab.writer, lab.client, lambda: lab.measure("SET")):
             with pytest.raises(LookupError, match=f"{mapped.port} leads to an unrelated server"):
                 call()
     before = stranger.connections()
@@ -235,8 +236,21 @@ def test_a_cluster_with_host_name_endpoints(cluster, configure, endpoint, host):
         assert len(lab.nodes) == 2
         assert {write.node for write in assert_writes_work(lab).acknowledged} == set(lab.nodes)
         assert lab.snapshot().settled
-        if endpoint == "hostname":  # redis-py cannot read a slot map without hosts
-            assert all(lab.client().set(f"{lab.keys_prefix}{n}", 1, ex=60) for n in range(4))
+        keys = [f"{lab.keys_prefix}{{{tag}}}" for tag in "ab"]  # one on each node
+        client = lab.client()
+        assert all(client.set(key, 1, ex=60) for key in keys)
+        assert lab.run(read_all(lab.async_client(), keys)) == [b"1"] * 2
+
+        async def read_at_one_node():
+            async with lab.async_client() as other:
+                return [
+                    await other.execute_command("GET", it, target_nodes=other.get_nodes()[0])
+                    for it in keys
+                ]
+
+        node = client.get_nodes()[0]  # which redirects one of the keys
+        assert [client.execute_command("GET", it, target_nodes=node) for it in keys] == [b"1"] * 2
+        assert lab.run(read_at_one_node()) == [b"1"] * 2
 
 
 @pytest.mark.parametrize("there", ["nothing", "a stranger"])
@@ -256,6 +270,14 @@ def test_a_cluster_behind_mapped_ports(cluster, configure, stranger, there):
         assert_writes_work(lab)
     configure(second, "cluster-announce-port", second.port)
     until(lambda: f":{second.port}@" in first.send("CLUSTER", "NODES"), "the port is not restored")
+
+
+@pytest.mark.parametrize("rights", ["+@all", "-select"])
+def test_a_cluster_refuses_a_database_whichever_node_is_given(cluster, add_user, rights):
+    for node in cluster.servers:
+        add_user(node, "+@all", rights)
+        with pytest.raises(ValueError, match="no such database"):
+            attach(url(node.port, "/2"), username="eye", follow=False)
 
 
 # -- managed services ------------------------------------------------------------------------------

@@ -14,7 +14,7 @@ from redislab.attached.world import refuse
 from redislab.labs.base import Lab
 from redislab.labs.typed import find_lab, one_command
 from redislab.worlds.base import WorldError
-from tests.attached.servers import PASSWORD, SENTINEL_PASSWORD, write_some
+from tests.attached.servers import PASSWORD, SENTINEL_PASSWORD, read_all, write_some
 from tests.patience import until
 
 pytestmark = [pytest.mark.redis, pytest.mark.xdist_group("attached")]
@@ -130,6 +130,10 @@ def test_no_offered_call_does_harm_without_drills(deployment, add_user):
         names = [name for name in dir(lab) if not name.startswith("_") and name != "close"]
         for name in names:
             member = getattr(lab, name)
+            if name == "failover" and deployment.kind in {"single", "replicated"}:
+                with pytest.raises(WorldError, match="needs Sentinels or a cluster"):
+                    member()
+                continue
             for arguments in DRILLS.get(name, ()):
                 with pytest.raises(DrillsOffError):
                     member(*arguments)
@@ -243,6 +247,9 @@ def test_the_rights_on_the_page_are_enough(deployment, add_user):
         writer = write_some(lab)
         assert (writer.failed, writer.missing()) == ([], [])
         assert lab.measure("GET", **BRIEF).errors == {}
+        keys = [f"{lab.keys_prefix}{number}" for number in range(4)]
+        assert all(lab.client().set(key, 1, ex=60) for key in keys)
+        assert lab.run(read_all(lab.async_client(), keys)) == [b"1"] * 4
         grant("drills")
         lab.pause_writes(0.001)
         lab.resume_writes()

@@ -1,5 +1,6 @@
 """Every kind of connection verifies a server in the same way."""
 
+import os
 import shutil
 import ssl
 import subprocess
@@ -8,7 +9,7 @@ from types import SimpleNamespace
 import pytest
 import redis
 
-from redislab import attach
+from redislab import attach, benchmark
 from redislab.benchmark import ConnectError
 from redislab.worlds.ports import free_port
 from tests.attached.servers import PASSWORD, chain_of, until_online, write_some
@@ -76,6 +77,12 @@ def outcomes(lab):
         async with lab.async_client() as client:
             return await client.ping()
 
+    def load():
+        """The generator alone: `measure` would stop at its own check of the server."""
+        world = lab._world
+        where = world.connector.load_settings(world.access, world.members.nodes[0])
+        return benchmark.run(benchmark.settings_for(["PING"], clients=1, duration_s=0.02, **where))
+
     found = {}
     for name, call in {
         "client": lambda: lab.client().ping(),
@@ -83,6 +90,7 @@ def outcomes(lab):
         "cli": lambda: lab.cli("PING"),
         "exchange": lambda: lab.exchange(b"PING\r\n"),
         "measure": lambda: lab.measure("PING", duration_s=0.02),
+        "load": load,
     }.items():
         try:
             found[name] = repr(call())
@@ -116,6 +124,16 @@ def test_all_connections_verify_alike(secured, files, presented, more, is_accept
     if not is_accepted:
         with pytest.raises(ConnectionError, match="has a certificate"):
             attach(address, **options, **more)
+
+
+def test_relative_paths_survive_a_change_of_directory(secured, files, monkeypatch, tmp_path):
+    _, address, options = secured
+    monkeypatch.chdir(files.trust.parent)
+    paths = {it: os.path.relpath(options[it]) for it in options.keys() - {"ssl_password"}}
+    with attach(address, **options | paths) as lab:
+        monkeypatch.chdir(tmp_path)
+        assert lab.measure("PING", duration_s=0.02).errors == {}
+        assert lab.client().ping()
 
 
 def test_all_connections_send_the_host_name(secured, files, forward):

@@ -4,12 +4,14 @@
 // state: {nodes: [{name, state, role, master, slots, epoch, keys, ok, suspected_by, failed_by,
 // on_their_way}], shares: [[first, last, name]], client: {table: as shares, acknowledged, failed, lost,
 // moved, asked} or null, cuts: [[from, to]], delays: [[a, b, seconds]], moving: [[slot, from, to]]}.
-// `lost` is null until somebody has looked for lost writes.
+// `lost` is null until somebody has looked for lost writes, and `keys` for a node that was not asked.
 
 const SLOTS = 16384;
 const BAR = 26; // px, the height of a map
 const BOX = { least: 140, gap: 12, height: 78, most: 260 };
 const TONES = ["blue", "teal", "violet", "amber", "ink"];
+// An attached lab does not ask these nodes. They are drawn as their peers report them.
+const isUnasked = (node) => ["not followed", "not reached"].includes(node.state);
 
 export default function create({ svg, fit, scene, network }) {
   const exact = (value) => Math.round(value).toLocaleString("en-US");
@@ -33,6 +35,7 @@ export default function create({ svg, fit, scene, network }) {
 
   function stateOf(node) {
     if (node.state === "running") return [node.role, node.ok ? "teal" : "red"];
+    if (isUnasked(node)) return [node.role || node.state, "muted"];
     if (node.state === "paused") return ["paused", "amber"];
     return [node.state === "silent" ? "no answer" : node.state, "red"];
   }
@@ -105,26 +108,33 @@ export default function create({ svg, fit, scene, network }) {
     return unknown ? [`${plural(unknown, "slot")} unknown`, "red"] : ["up to date", "muted"];
   }
 
+  // The same happens to a master that the client may not connect to, which is no sign of trouble.
+  function unaskedShares({ client, shares, nodes }) {
+    const names = nodes.filter(isUnasked).map((node) => node.name);
+    return shares.filter(([first, last, name]) => names.includes(name) && !client.table.some(([from, to]) => from <= last && first <= to));
+  }
+
   function box(node, x, y, width, tone, pick) {
     const [word, shade] = stateOf(node);
     const thought = opinion(node);
     const alive = node.state === "running";
+    const keys = isUnasked(node) ? node.state : node.keys === null ? "" : plural(node.keys, "key");
     const lines = [
       [node.role === "master" ? `${plural(node.slots, "slot")}, epoch ${node.epoch}` : `follows ${node.master || "nobody"}`],
-      [node.on_their_way ? `${plural(node.on_their_way, "slot")} on the way` : plural(node.keys, "key"), node.on_their_way ? "blue" : "muted"],
+      [node.on_their_way ? `${plural(node.on_their_way, "slot")} on the way` : keys, node.on_their_way ? "blue" : "muted"],
       ...(thought ? [thought] : []),
     ];
     return svg(
       "g", { class: pick ? "rl-pick" : null, onclick: pick ? () => pick(node.name) : null },
       svg("rect", {
         x: x + 0.5, y: y + 0.5, width: width - 1, height: BOX.height - 1, rx: 8, "stroke-dasharray": alive ? null : "5 4",
-        style: `fill: var(--rl-panel); stroke: ${color(alive ? tone : "red")}; stroke-width: ${node.slots ? 2.5 : 1.25}`,
+        style: `fill: var(--rl-panel); stroke: ${color(alive || isUnasked(node) ? tone : "red")}; stroke-width: ${node.slots ? 2.5 : 1.25}`,
       }),
       svg("circle", { cx: x + 14, cy: y + 18, r: 4.5, style: `fill: ${color(shade)}` }),
       svg("text", { x: x + 24, y: y + 22, style: "font-weight: 600" }, node.name),
       svg("text", { x: x + width - 10, y: y + 22, "text-anchor": "end", style: `fill: ${color(shade)}` }, word),
       ...lines.map(([text, own], at) => svg("text", {
-        x: x + 12, y: y + 40 + 14 * at, opacity: alive || text === thought?.[0] ? 1 : 0.6, style: `fill: ${color(own ?? "ink")}; font-size: 11.5px`,
+        x: x + 12, y: y + 40 + 14 * at, opacity: alive || isUnasked(node) || text === thought?.[0] ? 1 : 0.6, style: `fill: ${color(own ?? "ink")}; font-size: 11.5px`,
       }, fit(text, width - 20, 5.7))),
     );
   }
@@ -142,7 +152,7 @@ export default function create({ svg, fit, scene, network }) {
 
   function words(state) {
     const shares = state.shares.map(([first, last, name]) => `${name} serves ${first} to ${last}`);
-    const nodes = state.nodes.map((node) => [`${node.name}: ${stateOf(node)[0]}`, node.master && `follows ${node.master}`, opinion(node)?.[0]].filter(Boolean).join(", "));
+    const nodes = state.nodes.map((node) => [`${node.name}: ${stateOf(node)[0]}`, isUnasked(node) && node.state, node.master && `follows ${node.master}`, opinion(node)?.[0]].filter(Boolean).join(", "));
     const client = state.client && `The client: ${writes(state.client)}, told MOVED ${state.client.moved} times`;
     return [...shares, ...(state.moving ?? []).map(route), ...nodes, network(state).replace(/\.$/, ""), client].filter(Boolean).join(". ");
   }
@@ -165,11 +175,12 @@ export default function create({ svg, fit, scene, network }) {
             svg("text", { x: width / 2, y, "text-anchor": "middle", style: "font-size: 11.5px" }, `▼ ${told}`));
         }
         if (client) {
-          const [said, shade] = verdict(client.table, shares);
+          const table = [...client.table, ...unaskedShares(state)];
+          const [said, shade] = verdict(table, shares);
           y += 20;
           parts.push(svg("text", { x: 0, y, style: "font-weight: 600" }, "What the client believes"),
             svg("text", { x: width, y, "text-anchor": "end", style: `fill: ${color(shade)}; font-size: 11.5px` }, said));
-          parts.push(...map(client.table, y + 7, width, tone, shares));
+          parts.push(...map(table, y + 7, width, tone, shares));
           y += 7 + BAR + 15;
           const told = `told MOVED ${plural(client.moved, "time")}, ASK ${plural(client.asked, "time")}`;
           const lines = width < 560 ? [writes(client), told] : [`${writes(client)}; ${told}`];

@@ -1,0 +1,119 @@
+"""Decide whether the server on a new connection is still the one that the lab has verified.
+
+A tunnel or a DNS name can be pointed elsewhere at any time, so an address proves nothing. The same
+run ID settles the question. A new one may be a restart, a failover or an unrelated server, and
+`Evidence` holds what tells them apart.
+"""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Generator, Mapping
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, Literal
+
+import redis
+
+if TYPE_CHECKING:
+    from redislab.attached.directory import Endpoint, Node
+
+Kind = Literal["servers", "sentinel", "cluster"]
+
+
+class UnverifiedError(redis.ConnectionError):
+    """A server answers, but it has not proved to be the expected one."""
+
+
+@dataclass(frozen=True, slots=True)
+class Evidence:
+    """What the lab knows about the process that it last verified as a node.
+
+    Attributes:
+        kind: What it is part of.
+        info: Its INFO.
+        alive_at: When it was last known to run, by the wall clock, which counts a laptop's sleep.
+        first_offset: Its replication offset when the lab first saw its replication ID.
+        needs_peer: Whether a successor counts only once a peer shares its replication ID.
+    """
+
+    kind: Kind
+    info: Mapping[str, Any]
+    alive_at: float
+    first_offset: int
+    needs_peer: bool
+
+    def accepts(self, info: Mapping[str, Any]) -> bool:
+        """Whether an INFO is from this process, or from one that has rightly taken its place."""
+        if info.get("run_id") == self.info.get("run_id"):
+            return True
+        if self.kind == "cluster":  # only the node ID counts, and INFO does not have it
+            return False
+        stream = self.info.get("master_replid")
+        if stream and info.get("master_replid") == stream:
+            return True
+        return not self.needs_peer and (self._is_restart(info) or self._is_promotion(info))
+
+    def _is_restart(self, info: Mapping[str, Any]) -> bool:
+        """A restarted server listens on the same port, and never ran beside its predecessor."""
+        if any(info.get(it) != self.info.get(it) for it in ("tcp_port", "redis_mode")):
+            return False
+        # The uptime is the difference of two times that were both cut to whole seconds.
+        fraction = int(info.get("server_time_usec", 0)) % 1_000_000 / 1e6
+        least_age = int(info.get("uptime_in_seconds", 0)) - 1 + fraction
+        return least_age <= time.time() - self.alive_at
+
+    def _is_promotion(self, info: Mapping[str, Any]) -> bool:
+        """A promoted replica keeps the old ID. So does an old copy, but it split off earlier."""
+        stream = self.info.get("master_replid")
+        split_at = int(info.get("second_repl_offset", -1))
+        return (
+            bool(stream) and info.get("master_replid2") == stream and split_at > self.first_offset
+        )
+
+
+def verification(node: Node) -> Generator[tuple[str, ...], str, None]:
+    """Yield commands for a connection that has logged in, and take the text of each reply.
+
+    Raises:
+        UnverifiedError: It is another server. The node gets a `problem` until it is verified again.
+    """
+    info = _fields((yield ("INFO",)))
+    known = node.evidence
+    assert known is not None, "a node without a problem has been verified"
+    if known.accepts(info):
+        return
+    # These two IDs are kept in a file, so they outlast a restart.
+    if known.kind == "cluster" and info.get("cluster_enabled") == "1":
+        if own_id((yield ("CLUSTER", "NODES"))) == node.id:
+            return
+    elif known.kind == "sentinel" and "sentinel_masters" in info:  # noqa: SIM102
+        if node.id and (yield ("SENTINEL", "MYID")) == node.id:
+            return
+    node.problem = unrelated(node.endpoint)
+    raise UnverifiedError(f"{node.name} is unreachable: {node.problem}")
+
+
+def refused_check(node: Node, reply: object) -> UnverifiedError:
+    """Return the error for a server that answers a question of `verification` with an error."""
+    return UnverifiedError(f"cannot verify that {node.endpoint} is still {node.name}: {reply}")
+
+
+def own_id(cluster_nodes: str) -> str:
+    """Return the ID of the node that gave this reply to CLUSTER NODES, or an empty string."""
+    rows = (line.split() for line in cluster_nodes.splitlines())
+    return next((row[0] for row in rows if len(row) > 2 and "myself" in row[2].split(",")), "")
+
+
+def unrelated(endpoint: Endpoint) -> str:
+    """Return the reason for not using an endpoint where another server answers."""
+    return f"{endpoint} leads to an unrelated server from here"
+
+
+def as_text(info: Mapping[str, Any]) -> dict[str, str]:
+    """Undo redis-py's conversion of numbers, so that its INFO compares with a raw one."""
+    return {name: str(value) for name, value in info.items()}
+
+
+def _fields(info: str) -> dict[str, str]:
+    pairs = (line.partition(":") for line in info.splitlines())
+    return {name: value for name, colon, value in pairs if colon}

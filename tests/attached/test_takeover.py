@@ -1,0 +1,162 @@
+"""An address changes hands after `attach`: strangers get no write, and rightful successors do."""
+
+from contextlib import suppress
+
+import pytest
+import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
+
+from redislab import attach
+from redislab.attached import watcher
+from redislab.worlds.ports import free_port
+from tests.attached.servers import PASSWORD, until_linked, until_online, url, write_some
+from tests.patience import until
+
+pytestmark = [pytest.mark.redis, pytest.mark.xdist_group("attached")]
+
+ONCE = {"retry": Retry(NoBackoff(), 0)}
+REFUSALS = (redis.ConnectionError, redis.exceptions.RedisClusterException, LookupError)
+
+
+@pytest.fixture
+def no_watcher(monkeypatch):
+    """Leave it to the connections to notice."""
+    monkeypatch.setattr(watcher, "LOOK_SECONDS", 3600)
+
+
+def ways_to_write(lab, name):
+    """Each opens a new connection to the node, and writes a key that it serves."""
+    key = lab._key_at(name, "x")
+
+    async def write(*node, **options):
+        async with lab.async_client(*node, **options) as client:
+            await client.set(key, 1)
+
+    raw = f"AUTH {PASSWORD}\r\nSET {key} 1\r\n".encode()
+    other = {"username": "eye", "password": PASSWORD}
+    return {
+        "client": lambda: lab.client(**ONCE).set(key, 1),
+        "client of a node": lambda: lab.client(name, **ONCE).set(key, 1),
+        "client of another user": lambda: lab.client(name, **other, **ONCE).set(key, 1),
+        "async_client": lambda: lab.run(write()),
+        "async_client of another user": lambda: lab.run(write(name, **other)),
+        "cli": lambda: lab.cli(f"SET {key} 1", name),
+        "exchange": lambda: lab.exchange(raw, name),
+        "measure": lambda: lab.measure("SET", name, duration_s=0.02),
+    }
+
+
+@pytest.mark.usefixtures("no_watcher")
+def test_every_new_connection_verifies_a_given_address(deployment, start, forward, add_user):
+    stranger = start(f"user eye on >{PASSWORD} ~* +@all")
+    master = deployment.servers[0]
+    add_user(master, "~*", "+set")  # and no INFO
+    tunnel = forward(master.port)
+    others = [each.url for each in deployment.everyone if each is not master]
+    with attach(url(tunnel.port), *others, **deployment.options) as lab:
+        name = next(each.name for each in lab.nodes.values() if each.port == tunnel.port)
+        node = lab._world.members.named(name)
+        ways = ways_to_write(lab, name)
+        for way, write in ways.items():
+            before = master.calls().get("set", 0)
+            write()
+            assert master.calls()["set"] > before, way
+        tunnel.point_at(stranger.port)
+        for way, write in ways.items():
+            node.problem = ""  # each way has to notice by itself
+            with suppress(*REFUSALS):
+                write()
+            assert "unrelated server" in node.problem, way
+        assert "set" not in stranger.calls()
+
+
+@pytest.mark.usefixtures("no_watcher")
+def test_a_running_writer_and_an_earlier_client_verify_an_announced_address(
+    start, forward, stranger
+):
+    master = start()
+    mapped = forward(master.port)
+    replica = start(f"replicaof 127.0.0.1 {mapped.port}")
+    until_linked(replica)
+    replica.admin.config_set("masterauth", "wrong")  # or it would adopt the stranger
+    with attach(replica.url) as lab:
+        client, writer = lab.client(**ONCE), lab.writer(rate=300)
+        assert client.set("a", 1)
+        until(lambda: writer.acknowledged, "no write")
+        mapped.point_at(stranger.port)
+        until(lambda: len(writer.failed) > 5, "the writer keeps writing")
+        with pytest.raises(redis.ConnectionError, match="unrelated server"):
+            client.set("a", 1)
+        with pytest.raises(LookupError, match="unrelated server"):
+            lab.measure("SET")
+
+
+def test_the_watcher_reports_a_stranger_and_takes_the_server_back(
+    deployment, start, forward, monkeypatch
+):
+    monkeypatch.setattr(watcher, "LOOK_SECONDS", 0.05)
+    monkeypatch.setattr("redislab.attached.finding.RETRY_SECONDS", 0.05)
+    stranger = start(f"cluster-enabled {'yes' if deployment.kind == 'cluster' else 'no'}")
+    master = deployment.servers[0]
+    tunnel = forward(master.port)
+    others = [each.url for each in deployment.everyone if each is not master]
+    with attach(url(tunnel.port), *others, **deployment.options, follow=False) as lab:
+        names = list(lab.nodes)
+        tunnel.point_at(stranger.port)
+        lab.snapshot()
+        until(lambda: "unrelated" in str(lab.unreachable), "the stranger is not reported")
+        assert list(lab.nodes) == names
+        tunnel.point_at(master.port)
+        until(lambda: not lab.unreachable, "the server is not taken back")
+        assert write_some(lab).failed == []
+
+
+@pytest.mark.usefixtures("no_watcher")
+def test_an_older_server_that_reports_the_same_port_is_no_restart(start):
+    """Containers all listen on one port. Here, the two servers use it in turn."""
+    stranger = start()
+    port = stranger.port
+    stranger.admin.config_set("port", free_port())
+    master = start(port=port)
+    until(lambda: stranger.admin.info()["uptime_in_seconds"] > 1, "no time passes")
+    with attach(master.url) as lab:
+        master.close()
+        stranger.admin.config_set("port", port)
+        with pytest.raises(redis.ConnectionError, match="unrelated server"):
+            lab.client(**ONCE).set("a", 1)
+
+
+@pytest.mark.usefixtures("no_watcher")
+@pytest.mark.parametrize("kind", ["single", "watched", "cluster"])
+def test_a_restart_is_followed_at_once(start, kind):
+    lines = ["cluster-enabled yes"] * (kind == "cluster")
+    entry = master = start(*lines)
+    if kind == "watched":
+        watch = f"sentinel monitor a 127.0.0.1 {master.port} 1", f"sentinel auth-pass a {PASSWORD}"
+        entry = start(*watch, sentinel=True, password=None)
+        until(lambda: entry.admin.sentinel_master("a")["runid"], "no run ID")
+    with attach(entry.url) as lab:
+        master.close()
+        start(*lines, port=master.port)
+        assert lab.client("redis-1", **ONCE).ping()
+        assert lab.cli("PING") == "PONG"
+
+
+@pytest.mark.usefixtures("no_watcher")
+def test_a_promoted_replica_is_followed_and_an_old_copy_is_not(start, forward):
+    master = start()
+    copy, heir = (start(f"replicaof 127.0.0.1 {master.port}") for _ in range(2))
+    until_online(master, 2)
+    copy.send("REPLICAOF", "NO", "ONE")
+    master.admin.set("a", 1)
+    until(lambda: heir.admin.get("a"), "not replicated")
+    tunnels = [forward(master.port) for _ in range(2)]
+    first, second = (attach(url(each.port), follow=False) for each in tunnels)
+    with first, second:
+        heir.send("REPLICAOF", "NO", "ONE")
+        tunnels[0].point_at(heir.port)
+        tunnels[1].point_at(copy.port)
+        assert first.client("redis-1", **ONCE).set("b", 1)
+        with pytest.raises(redis.ConnectionError, match="unrelated server"):
+            second.client("redis-1", **ONCE).set("b", 1)
