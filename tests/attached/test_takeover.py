@@ -160,3 +160,15 @@ def test_a_promoted_replica_is_followed_and_an_old_copy_is_not(start, forward):
         assert first.client("redis-1", **ONCE).set("b", 1)
         with pytest.raises(redis.ConnectionError, match="unrelated server"):
             second.client("redis-1", **ONCE).set("b", 1)
+
+
+def test_a_restarted_master_at_an_announced_address_is_followed_once_a_replica_has_synced(start):
+    master = start()
+    replica = start(f"replicaof 127.0.0.1 {master.port}")
+    until_linked(replica)
+    with attach(replica.url) as lab:
+        writer = lab.writer(rate=50)
+        master.close()
+        master = start(port=master.port)
+        until(master.admin.dbsize, "the writer does not come back")
+        assert writer.is_running
