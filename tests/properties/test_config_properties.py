@@ -4,7 +4,7 @@ import contextlib
 import json
 
 import pytest
-from hypothesis import given, settings
+from hypothesis import example, given, settings
 from hypothesis import strategies as st
 
 from redislab.ring.distributions import DISTRIBUTIONS
@@ -80,6 +80,8 @@ def check_redis_conf(text, folder):
 
 
 @given(any_input(st.just(REDIS_CONF)).map(without_paths))
+@example(b'bind "\\n" "\\x00" ::1')
+@example(b'replicaof "host\\nport" 1')
 def test_any_redis_conf_is_refused_or_survives_a_rewrite(folder, text):
     check_redis_conf(text, folder)
 

@@ -431,7 +431,8 @@ class Addresses(Kind):
         return to_bytes(" ".join(value))
 
     def _lines(self, value: object, default: object) -> list[tuple[bytes, bool]]:
-        return [] if value == default else [(self._show(value) or b'""', True)]
+        assert isinstance(value, tuple)
+        return [] if value == default else [(b" ".join(map(_host_word, value or [""])), True)]
 
 
 class ReplicaOf(Kind):
@@ -455,7 +456,15 @@ class ReplicaOf(Kind):
         return to_bytes(f"{value[0]} {value[1]}") if isinstance(value, tuple) else b""
 
     def _lines(self, value: object, default: object) -> list[tuple[bytes, bool]]:
-        return [(self._show(value), True)] if value else []
+        if not isinstance(value, tuple):
+            return []
+        return [(b"%b %d" % (_host_word(value[0]), value[1]), True)]
+
+
+def _host_word(host: str) -> bytes:
+    """Quote an unusual host, which could otherwise break the file or add a line to it."""
+    word = to_bytes(host)
+    return word if re.fullmatch(rb"[\w.:*%-]+", word) else quote(word).encode()
 
 
 class Percentiles(Kind):
