@@ -13,12 +13,13 @@ from contextlib import suppress
 from threading import Event as Flag
 from typing import TYPE_CHECKING, Any
 
+from redislab.attached.directory import Node
 from redislab.attached.world import refuse
 from redislab.views.cluster import ClusterView
 from redislab.views.controls import Control
 from redislab.views.labview import LabView
-from redislab.views.replication import BacklogView, ReplicationWatch, TopologyView
-from redislab.views.sentinel import SentinelView
+from redislab.views.replication import BacklogView, NodeState, ReplicationWatch, TopologyView
+from redislab.views.sentinel import SentinelView, SentinelWatch
 from redislab.views.server import ServerView, ServerWatch
 
 if TYPE_CHECKING:
@@ -107,12 +108,26 @@ class _ReplicasWatch(ReplicationWatch):
     write_keys = refuse
 
 
+class _SentinelWatch(SentinelWatch):
+    def sample(self) -> None:
+        """Record a frame, with the Sentinels' word for the role of a server that is not asked."""
+        lab: Any = self.lab
+        with self._lock:
+            for node, member in lab._watcher.topology.items():
+                if node.problem and not node.is_sentinel:
+                    master = member.follows.name if isinstance(member.follows, Node) else ""
+                    self._nodes[node.name] = NodeState(node.name, "", member.role, follows=master)
+        super().sample()
+
+
 class AttachedClusterView(_Calm, ClusterView):
     """The map of slots, and the nodes that serve them."""
 
 
 class AttachedSentinelView(_Calm, SentinelView):
     """Servers, Sentinels, and what happened on one time axis."""
+
+    watched_by = _SentinelWatch
 
 
 class AttachedTopologyView(_Calm, TopologyView):

@@ -28,6 +28,7 @@ def test_servers_and_sentinels_that_are_not_followed_are_not_silent(watched):
     with attach(watched.entry.url, **watched.options, follow=False) as lab:
         state = last_state(lab)
     assert [each["state"] for each in state["nodes"]] == ["not followed"] * 2
+    assert [each["role"] for each in state["nodes"]] == ["master", "replica"]
     assert [each["state"] for each in state["sentinels"]] == ["running", "not followed"]
 
 

@@ -15,6 +15,9 @@ const LANES = 10;
 // What is told of most, in the order of a failover; the rest are marks that say more when pointed at.
 const TELLING = /^(\+sdown|\+odown|\+try-failover|\+elected-leader|\+selected-slave|\+promoted-slave|\+switch-master|-failover-abort.*|-odown|\+tilt)$/;
 
+// An attached lab does not ask these nodes. They are drawn as a Sentinel reports them.
+const isUnasked = (node) => ["not followed", "not reached"].includes(node.state);
+
 export default function create({ svg, format, LANE, lanes, oneForBothWays, fit: shorten, scene, network }) {
   const exact = (value) => Math.round(value).toLocaleString("en-US");
   const color = (name) => `var(--rl-${name})`;
@@ -26,6 +29,7 @@ export default function create({ svg, format, LANE, lanes, oneForBothWays, fit: 
 
   function stateOf(node, role) {
     if (node.state === "running") return [role || "starting", "teal"];
+    if (isUnasked(node)) return [role || node.state, "muted"];
     if (node.state === "paused") return ["paused", "amber"];
     return [node.state === "silent" ? "no answer" : node.state, "red"];
   }
@@ -60,11 +64,11 @@ export default function create({ svg, format, LANE, lanes, oneForBothWays, fit: 
   }
 
   function words(state) {
-    const sentinels = state.sentinels.map((one) => [
+    const sentinels = state.sentinels.map((one) => isUnasked(one) ? `${one.name}: ${one.state}` : [
       `${one.name}: ${stateOf(one, "running")[0]}`, `names ${one.master || "nobody"}, ${opinion(one)[0]}`,
       `epoch ${one.config_epoch}`, vote(one), one.failover && `failover ${one.failover}`,
     ].filter(Boolean).join(", "));
-    const servers = state.nodes.map((node) => [
+    const servers = state.nodes.map((node) => isUnasked(node) ? `${node.name}: ${node.role}, ${node.state}` : [
       `${node.name}: ${stateOf(node, node.role)[0]}`, `offset ${exact(node.offset)}`,
       node.follows && `follows ${node.follows}, ${linkWord(node, state)}`, node.follows && behind(node),
     ].filter(Boolean).join(", "));
@@ -99,7 +103,7 @@ export default function create({ svg, format, LANE, lanes, oneForBothWays, fit: 
       svg("circle", { cx: x + 14, cy: y + 18, r: 4.5, style: `fill: ${color(tone)}` }),
       svg("text", { x: x + 24, y: y + 22, style: "font-weight: 600" }, one.name),
       svg("text", { x: x + width - 10, y: y + 22, "text-anchor": "end", style: `fill: ${color(tone)}` }, word),
-      ...lines.map(([text, shade], at) => svg("text", {
+      ...(isUnasked(one) ? [[one.state]] : lines).map(([text, shade], at) => svg("text", {
         x: x + 12, y: y + 41 + 14 * at, opacity: alive ? 1 : 0.6, style: `fill: ${color(shade ?? "ink")}; font-size: 11.5px`,
       }, fit(text, room))),
     );
@@ -151,7 +155,7 @@ export default function create({ svg, format, LANE, lanes, oneForBothWays, fit: 
       const [x1, x2, y] = [from.x + from.width / 2, to.x + to.width / 2, to.y + BOX.height];
       const down = node.state !== "running" || node.link !== "up";
       return line(`M${x1},${y}C${x1},${y + BOX.arc} ${x2},${y + BOX.arc} ${x2},${y}`, [(x1 + x2) / 2, y + BOX.arc * 0.75],
-        node.syncing ? "blue" : down ? "amber" : "teal",
+        node.syncing ? "blue" : isUnasked(node) ? "muted" : down ? "amber" : "teal",
         { dash: down ? "5 4" : null, cut: isCut(state, node.name, node.follows), pick, target: `${node.follows} - ${node.name}` });
     });
   }
