@@ -121,6 +121,6 @@ def _stream(stream: fake.Stream, weight: int) -> int:
     if fake.nodes(stream):
         size += max(_STREAM_NODE_RESERVED - fake.last_node_bytes(stream), 0)
     for name, group in fake.groups(stream).items():
-        size += _GROUP + len(name)
+        size += _GROUP + len(name) + group.name_bytes
         size += _CONSUMER * len(group.consumers) + _PENDING_ENTRY * len(group.pending)
     return size

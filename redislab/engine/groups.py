@@ -11,6 +11,7 @@ from dataclasses import dataclass, field
 
 from sortedcontainers import SortedDict
 
+from redislab.engine.sizes import string_bytes
 from redislab.engine.stream_ids import LEAST, StreamId
 
 
@@ -50,12 +51,20 @@ class Group:
     Attributes:
         last_id: of the last entry it has handed out.
         entries_read: how many entries up to that one there were in the stream; None if unknown.
+        name_bytes: what Redis would allocate for the names of its consumers.
     """
 
     last_id: StreamId
     entries_read: int | None = None
     consumers: dict[bytes, Consumer] = field(default_factory=dict)
     pending: SortedDict = field(default_factory=SortedDict)
+    name_bytes: int = 0
+
+    def add_consumer(self, name: bytes, seen_ms: int) -> Consumer:
+        """Add a consumer that is not a member yet."""
+        consumer = self.consumers[name] = Consumer(name, seen_ms)
+        self.name_bytes += _name_bytes(name)
+        return consumer
 
     def give(self, entry: StreamId, pending: Pending, consumer: Consumer) -> None:
         """Let a consumer have an entry, whoever had it before."""
@@ -80,6 +89,7 @@ class Group:
         consumer = self.consumers.pop(name, None)
         if consumer is None:
             return None
+        self.name_bytes -= _name_bytes(name)
         for entry in consumer.pending:
             del self.pending[entry]
         return len(consumer.pending)
@@ -88,11 +98,16 @@ class Group:
         """An equal group of its own."""
         twin = Group(self.last_id, self.entries_read)
         for name, consumer in self.consumers.items():
-            twin.consumers[name] = Consumer(name, consumer.seen_ms)
+            twin.add_consumer(name, consumer.seen_ms)
         for entry, pending in self.pending.items():
             own = Pending(None, pending.delivered_ms, pending.times)
             twin.give(entry, own, twin.consumers[pending.consumer.name])
         return twin
+
+
+def _name_bytes(name: bytes) -> int:
+    """Redis keeps a name twice: in the consumer, and as its key in the group's radix tree."""
+    return string_bytes(name) + len(name)
 
 
 @dataclass(frozen=True, slots=True)

@@ -16,7 +16,7 @@ from typing import Any
 from sortedcontainers import SortedList
 
 from redislab.engine import fake
-from redislab.engine.groups import Consumer, Counters, Group, Pending
+from redislab.engine.groups import Counters, Group, Pending
 from redislab.engine.values import (
     UNWEIGHED,
     EncodingLimits,
@@ -173,7 +173,7 @@ def _decode_stream(data: StreamData, *, counts_reads: bool) -> fake.Stream:
 def _decode_group(data: GroupData) -> Group:
     group = Group(data.last, data.entries_read)
     for each in data.consumers:
-        consumer = group.consumers[each.name] = Consumer(each.name, each.seen_ms)
+        consumer = group.add_consumer(each.name, each.seen_ms)
         for entry in each.pending:
             group.give(entry, Pending(None, *data.pending[entry]), consumer)
     return group

@@ -214,7 +214,7 @@ def _consumer(c: Caller, read: _Read, key: bytes, group: Group) -> Consumer:
 
 def add_consumer(c: Caller, key: bytes, group: Group, name: bytes) -> Consumer:
     """Let a consumer join a group."""
-    consumer = group.consumers[name] = Consumer(name, c.engine.now_ms())
+    consumer = group.add_consumer(name, c.engine.now_ms())
     c.db.announce(key, b"xgroup-createconsumer")
     return consumer
 

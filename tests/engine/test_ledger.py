@@ -7,10 +7,11 @@ from random import Random
 
 import pytest
 
-from redislab.engine import FAMILIES, footprint, load_commands
+from redislab.engine import FAMILIES, fake, footprint, load_commands
 from redislab.engine.errors import CommandError
 from redislab.engine.footprint import weigh
 from redislab.engine.memory import MemoryMeter
+from redislab.engine.sizes import string_bytes
 from redislab.engine.table import HANDLERS
 from redislab.engine.values import EncodingLimits
 from redislab.server.facts import COMMANDS
@@ -59,6 +60,9 @@ class Checked(TestCaller):
         for value in db.values.values():
             # The allocator's rounding could hide a small error in the total.
             assert isinstance(value, bytes | bytearray) or value.weight == weigh(value), words
+            for group in fake.groups(value).values() if type(value) is fake.Stream else ():
+                names = sum(string_bytes(name) + len(name) for name in group.consumers)
+                assert group.name_bytes == names, words
         assert db.accessed.keys() == db.values.keys(), words
         candidates = db.ledger.sampler(db, volatile=self.volatile).keys
         assert sorted(candidates) == sorted(db.expires if self.volatile else db.values), words
