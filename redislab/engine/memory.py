@@ -21,8 +21,7 @@ from redislab.wire.resp import NULL, integer
 __all__ = ["MemoryMeter", "allocated", "key_bytes", "pieces"]
 
 DEFAULT_SAMPLES = 5
-# One `catch_up` measures this many keys of a database, plus this fraction of all of its keys.
-_STEP_KEYS, _STEP_DIVISOR = 1000, 64
+STEP_KEYS = 1000  # measuring so many keys takes about a millisecond
 
 
 @command("memory|usage")
@@ -58,12 +57,12 @@ class MemoryMeter:
             total += db.ledger.total
         return total
 
-    def catch_up(self) -> bool:
-        """Measure some of the keys that changed; return whether there were any."""
+    def catch_up(self, keys: int = STEP_KEYS) -> bool:
+        """Measure so many changed keys of each database; return whether there were any."""
         behind = [db for db in self._engine.databases if db.unsettled]
         for db in behind:
             # Deleted keys must not pile up, so no more stay unsettled than there are keys.
-            step = max(_STEP_KEYS + len(db) // _STEP_DIVISOR, len(db.unsettled) - len(db))
+            step = max(keys, len(db.unsettled) - len(db))
             db.ledger.settle(db, step)
         return bool(behind)
 

@@ -6,7 +6,8 @@ candidates seen so far, and takes the best of the pool. What the LRU and LFU pol
 `redislab.engine.uses`.
 
 Redis compares memory with the limit before every command. Far below the limit that would only cost
-time, so `has_room_for` lets sessions skip it for requests that cannot get there.
+time, so `has_room_for` lets sessions skip it for requests that cannot get there. They reserve
+memory by their size beforehand, and are charged afterward for what that size doesn't cover.
 """
 
 from __future__ import annotations
@@ -25,23 +26,53 @@ if TYPE_CHECKING:
 POOL_SIZE = 16
 _KEYS_LEAST = 16  # Redis looks at its time limit after every 16 keys
 
-# Commands that may need memory, but no more than `growth_bound` of their request.
-_BOUNDED_NAMES = """
-    set setnx setex psetex getset mset msetnx append incr incrby decr decrby
-    lpush rpush lpushx rpushx linsert lset hset hmset hsetnx hincrby sadd zadd zincrby
-"""
-_BOUNDED = frozenset(_BOUNDED_NAMES.split())
 _BYTES_PER_WORD = 128
 _BYTES_PER_BYTE = 3  # the data, the allocator's rounding, the replication backlog
+SMALL_REPLY_BYTES = 64  # so much of a reply is part of `growth_bound`
+
+# Commands that may add a fixed amount beyond `growth_bound`: a new stream and its first node, a
+# dense HyperLogLog, the digits of a long double, a list node.
+_FIXED_GROWTH = {
+    "xadd": 5_000,
+    "pfadd": 15_000,
+    "pfmerge": 15_000,
+    "incrbyfloat": 6_000,
+    "hincrbyfloat": 6_000,
+    "lmove": 9_000,
+    "rpoplpush": 9_000,
+}
+# Commands that extend a string to any length, with the position of its key.
+_STRING_GROWTH = {"setbit": 1, "setrange": 1, "bitfield": 1, "bitop": 2}
+# Commands whose result has to be measured.
+_MEASURED_NAMES = """
+    copy restore sort georadius georadiusbymember geosearchstore sdiffstore sinterstore sunionstore
+    zdiffstore zinterstore zrangestore zunionstore
+"""
+UNBOUNDED = frozenset({*_FIXED_GROWTH, *_STRING_GROWTH, *_MEASURED_NAMES.split()})
+# The blocking commands and subcommands of these groups add a list node at most, beyond their size.
+_PREDICTABLE_GROUPS = frozenset({"list", "sorted_set", "stream"})
 
 
-def is_bounded(entry: Entry) -> bool:
-    """Whether the size of a request for this command limits the memory that it adds."""
-    return "denyoom" not in entry.flags or entry.name in _BOUNDED
+def extra_growth(name: str, db: Keyspace, args: list[bytes]) -> int:
+    """The most memory that a command has just added beyond `growth_bound`."""
+    if name not in UNBOUNDED:
+        return 0
+    if name in _FIXED_GROWTH:
+        return _FIXED_GROWTH[name]
+    if name in _STRING_GROWTH:
+        value = db.values.get(args[_STRING_GROWTH[name]])
+        return 2 * len(value) if isinstance(value, (bytes, bytearray)) else 0
+    grown = 0
+    for each in db.engine.databases if name == "copy" else (db,):  # COPY has a DB option
+        if each.unsettled:
+            before = each.ledger.total
+            each.ledger.settle(each)
+            grown += max(each.ledger.total - before, 0)
+    return grown
 
 
 def growth_bound(commands: list[list[bytes]]) -> int:
-    """The most memory that these requests add, if their commands are bounded."""
+    """The most memory that these requests add, unless their commands are `UNBOUNDED`."""
     words = sum(map(len, commands))
     return _BYTES_PER_WORD * words + _BYTES_PER_BYTE * sum(map(len, chain.from_iterable(commands)))
 
@@ -131,6 +162,13 @@ class Eviction:
         busy = node.engine.loading or node.scripts.slow.client is not None
         return not (follows or busy or node.pauses)
 
+    def admits(self, entry: Entry, args: list[bytes]) -> bool:
+        """`make_room` for a request, unless it is known to stay far from the limit."""
+        predictable = entry.fact.group in _PREDICTABLE_GROUPS and entry.name not in UNBOUNDED
+        if predictable and self.has_room_for(growth_bound([args]) + _FIXED_GROWTH["lmove"]):
+            return True
+        return self.make_room(sum(map(len, args)))
+
     def make_room(self, request_bytes: int = 0) -> bool:
         """Evict keys until memory fits; return False if writes have to be refused.
 
@@ -166,6 +204,7 @@ class Eviction:
         """
         node = self.node
         if self._allowance is None or self._allowance - node.bytes_out < growth:
+            self._allowance = None
             if self._is_near:
                 return False
             spare = node.config.maxmemory - 2 * node.stats.memory_for_limit()
@@ -174,6 +213,14 @@ class Eviction:
             self._allowance = spare + node.bytes_out  # replies may pile up unread
             node.stats.note_memory(exceeded=False)
         self._allowance -= growth
+        return True
+
+    def charge(self, size: int) -> bool:
+        """Account for memory that was not reserved; False if `has_room_for` must be asked again."""
+        if self._allowance is None or self._allowance - self.node.bytes_out < size:
+            self._allowance = None
+            return False
+        self._allowance -= size
         return True
 
     def recheck(self) -> None:

@@ -63,7 +63,7 @@ def check(client: Client, entry: Entry, args: list[bytes]) -> None:
         check_permissions(client, entry, args)
     if node.router is not None:
         node.router.check(client, entry, args)
-    fits = not node.config.maxmemory or node.eviction.make_room(sum(map(len, args)))
+    fits = not node.config.maxmemory or node.eviction.admits(entry, args)
     if node.tracking.pending:
         node.tracking.tell_pending(client)  # of what was evicted, before the reply
     if not fits:

@@ -223,6 +223,7 @@ def _persistence(node: Node) -> Fields:
 def _stats(node: Node) -> Fields:
     stats, engine, tracking, pubsub = node.stats, node.engine, node.tracking, node.pubsub
     masterside = node.replication.masterside
+    current = int(stats.current_eviction_exceeded_s * 1000)  # first, or it could exceed the total
     exceeded = int(stats.eviction_exceeded_s * 1000)
     return [
         ("total_connections_received", stats.connections),
@@ -247,7 +248,7 @@ def _stats(node: Node) -> Fields:
         ("evicted_keys", stats.evicted_keys),
         ("evicted_clients", stats.evicted_clients),
         ("total_eviction_exceeded_time", exceeded),
-        ("current_eviction_exceeded_time", int(stats.current_eviction_exceeded_s * 1000)),
+        ("current_eviction_exceeded_time", current),
         ("keyspace_hits", engine.hits),
         ("keyspace_misses", engine.misses),
         ("pubsub_channels", len(pubsub.channels)),

@@ -22,13 +22,14 @@ from redislab.server.access.acl import Acl
 from redislab.server.blocking import Blocking
 from redislab.server.clients.client import Client
 from redislab.server.clients.limits import Limits
+from redislab.server.clients.memory import ClientMemory
 from redislab.server.clients.tracking import Tracking
 from redislab.server.commands import all_entries, build_table, load_commands, quick_commands
 from redislab.server.configuration.live import apply_all
 from redislab.server.cron import Cron
 from redislab.server.environment import Environment
 from redislab.server.events import Events
-from redislab.server.eviction import Eviction, is_bounded
+from redislab.server.eviction import Eviction
 from redislab.server.exits import ExitError
 from redislab.server.host import Router
 from redislab.server.latency import LatencyMonitor
@@ -112,10 +113,9 @@ class Node:
         self.commands = build_table(config.renamed_commands, self.handlers(), config.commands)
         self._quick = quick_commands(self.commands)
         self._quick_reads = {k: entry for k, entry in self._quick.items() if not entry.writes}
-        self._bounded = {k: entry for k, entry in self._quick.items() if is_bounded(entry)}
-        self._bounded_reads = {k: v for k, v in self._quick_reads.items() if is_bounded(v)}
         self.entries = all_entries(self.commands)
         self.log = Log(environment, LEVELS[config.loglevel])
+        self.client_memory = ClientMemory(self)
         self.stats = Stats(self)
         self.acl = Acl(self)
         self.pubsub = PubSub()
@@ -290,6 +290,7 @@ class Node:
         client = Client(self, self.next_client_id(), session)
         self.listeners.describe(client, session.transport)
         self.clients[client.id] = client
+        self.client_memory.changed[client] = None
         self.eviction.recheck()
         if self.log.level == 0:
             self.log.verbose(f"Accepted {client.address}")
@@ -349,6 +350,7 @@ class Node:
         """A connection is gone."""
         if self.clients.pop(client.id, None) is None:
             return
+        self.client_memory.forget(client)
         self.blocking.forget(client)
         self.replication.forget(client)
         self._postponed.pop(client, None)
@@ -382,7 +384,7 @@ class Node:
         if not gates.node_is_plain(self):
             return
         if limited:
-            self.bounded_commands = self._bounded if writable else self._bounded_reads
+            self.bounded_commands = self._quick if writable else self._quick_reads
         else:
             self.quick_commands = self._quick if writable else self._quick_reads
 

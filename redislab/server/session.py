@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, cast
 from redislab.engine.errors import CommandError
 from redislab.server.clients.client import Client
 from redislab.server.dispatch import dispatch
-from redislab.server.eviction import growth_bound
+from redislab.server.eviction import SMALL_REPLY_BYTES, UNBOUNDED, extra_growth, growth_bound
 from redislab.wire.requests import ProtocolError, RequestParser
 from redislab.wire.resp import error
 
@@ -40,6 +40,8 @@ class Session(asyncio.Protocol):
         self.parser = RequestParser(node.config.proto_max_bulk_len)
         # Replies of the commands being run; None between chunks.
         self.out: list[bytes] | None = None
+        # The bytes of the first so many of them; counted only while there is a `maxmemory`.
+        self.reply_bytes = self._replies_counted = 0
         # Commands that came while the client was blocked or paused, and about how long they are.
         self.pending: list[list[bytes]] = []
         self.pending_bytes = 0
@@ -101,10 +103,12 @@ class Session(asyncio.Protocol):
         if client is None or not client.plain or self.waiting or self.broken is not None:
             return False
         entry, serves = node.quick_commands.get(args[0]), node.serves_at_once
+        unbounded = False
         if entry is None:
             entry = node.bounded_commands.get(args[0])
             if entry is None or not node.eviction.has_room_for(growth_bound([args])):
                 return False
+            unbounded = entry.name in UNBOUNDED
         if not entry.least <= len(args) <= entry.most:
             return False
         if serves is not None and not serves(client, args):
@@ -131,6 +135,8 @@ class Session(asyncio.Protocol):
             node.propagate(client, entry, args)
         if engine.ready:
             node.blocking.serve_ready()
+        if unbounded:
+            node.eviction.charge(extra_growth(entry.name, client.db, args))
         self.flush()
         return True
 
@@ -153,6 +159,7 @@ class Session(asyncio.Protocol):
             commands = self.parser.feed(data) if lone is None else [lone]
         except ProtocolError as broken:
             self.broken, commands = broken.args
+        node.client_memory.changed[client] = None
         if self.waiting:
             self.pending += commands
             self.pending_bytes += len(data)
@@ -179,10 +186,10 @@ class Session(asyncio.Protocol):
         self.out = out
         node.current = client
         quick, propagating = node.quick_commands if client.plain else {}, engine.propagating
-        growth = 0
+        growth, eviction, changed = 0, node.eviction, node.client_memory.changed
         if node.bounded_commands and client.plain:
             growth = growth_bound(commands)
-            quick = node.bounded_commands if node.eviction.has_room_for(growth) else {}
+            quick = node.bounded_commands if eviction.has_room_for(growth) else {}
         serves = node.serves_at_once
         pass_on = node.propagation.pass_on
         # Calls of one command right after the other are counted together.
@@ -217,13 +224,23 @@ class Session(asyncio.Protocol):
                     node.propagate(client, entry, args)
                 if ready:
                     node.blocking.serve_ready()
+                if growth and (len(out[-1]) > SMALL_REPLY_BYTES or entry.name in UNBOUNDED):
+                    extra = len(out[-1]) + extra_growth(entry.name, client.db, args)
+                    if not eviction.charge(extra):
+                        self._count_replies(client, out)
+                        quick = quick if eviction.has_room_for(growth) else {}
                 continue
             if counted is not None:
                 counted.count(calls, started - began)
                 counted = None
+            if out and node.config.maxmemory:
+                self._count_replies(client, out)
             reply = dispatch(client, args)
+            changed[client] = None
             if isinstance(reply, bytes):
                 out.append(reply)
+                if len(reply) > SMALL_REPLY_BYTES:
+                    eviction.charge(len(reply))
             else:
                 node.blocking.block(client, reply, args)
             if ready:
@@ -234,7 +251,8 @@ class Session(asyncio.Protocol):
             # The command may have changed anything: ask again.
             quick, propagating = node.quick_commands if client.plain else {}, engine.propagating
             if growth and client.plain and node.bounded_commands and args is not commands[-1]:
-                quick = node.bounded_commands if node.eviction.has_room_for(growth) else {}
+                self._count_replies(client, out)
+                quick = node.bounded_commands if eviction.has_room_for(growth) else {}
             slow_seconds = node.slow_seconds
             started = clock()
         if counted is not None:
@@ -243,7 +261,15 @@ class Session(asyncio.Protocol):
             out.append(error("ERR " + self.broken))
             node.note_protocol_error(client, self.broken)
             client.close_after_reply = True
+        self.reply_bytes = self._replies_counted = 0
+        changed[client] = None
         self.flush()
+
+    def _count_replies(self, client: Client, out: list[bytes]) -> None:
+        """Let the replies of a pipeline so far count toward `maxmemory`."""
+        self.reply_bytes += sum(map(len, out[self._replies_counted :]))
+        self._replies_counted = len(out)
+        self.node.client_memory.changed[client] = None
 
     def flush(self) -> None:
         """Write what the commands answered, and close if one of them asked for it."""
@@ -298,6 +324,7 @@ class Session(asyncio.Protocol):
         self.slow_reader = False
         if self.client is not None:
             self.client.soft_limit_since = None
+            self.node.client_memory.changed[self.client] = None
 
     @property
     def _is_put_off(self) -> bool:

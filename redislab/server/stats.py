@@ -8,9 +8,10 @@ figure of our own process is `used_memory_rss`.
 from __future__ import annotations
 
 from collections import deque
+from functools import partial
 from typing import TYPE_CHECKING
 
-from redislab.engine.memory import MemoryMeter
+from redislab.engine.memory import STEP_KEYS, MemoryMeter
 
 if TYPE_CHECKING:
     from redislab.server.commands import Entry
@@ -18,8 +19,9 @@ if TYPE_CHECKING:
 
 SAMPLES = 16
 STARTUP_BYTES = 876_192  # what an empty redis-server 7.0 reports
-CLIENT_BYTES = 20_000  # and about what a connection adds
-_BUFFER_SLACK = 16_384  # bytes of traffic after which empty client buffers are looked at again
+# A node is idle if it received less than this within this time: about 10,000 requests a second.
+_IDLE_BYTES, _IDLE_S = 512, 0.001
+_CRON_KEYS = 5 * STEP_KEYS  # measured at every sample, however busy the node is
 _ERROR_CODES_MAX = 128
 _TABLE_BYTES_PER_KEY = 32
 
@@ -62,7 +64,7 @@ class Stats:
         self.rss_bytes = 0
         self.lazyfree_pending_objects = 0
         self._memory = MemoryMeter(node.engine)
-        self._buffered = self._buffered_at = 0
+        self._awaits_idle = False
         node.engine.before_clear = self.note_peak
         node.engine.may_allocate = self._may_allocate
         self.called: list[Entry] = []
@@ -135,18 +137,11 @@ class Stats:
 
     def used_memory(self) -> int:
         """The bytes that Redis would have allocated."""
-        return self._beside_data(self._buffer_bytes()) + self._memory.measure()
+        return self._beside_data(self.client_bytes()) + self._memory.measure()
 
     def memory_for_limit(self) -> int:
-        """What is compared with `maxmemory` before a command.
-
-        Client buffers that were empty can't hold more than the traffic since then, which saves a
-        look at every client each time.
-        """
-        traffic = self.node.bytes_in + self.node.bytes_out
-        if self._buffered or not 0 <= traffic - self._buffered_at < _BUFFER_SLACK:
-            self._buffered, self._buffered_at = self._buffer_bytes(), traffic
-        used = self._beside_data(self._buffered) + self._memory.measure()
+        """What is compared with `maxmemory` before a command; idle clients are not visited."""
+        used = self._beside_data(self.node.client_memory.settle()) + self._memory.measure()
         self.peak_bytes = max(self.peak_bytes, used)
         return used - self._not_counted()
 
@@ -156,11 +151,40 @@ class Stats:
 
     def follow_memory(self) -> None:
         """Let the count and the peak catch up with the data by one step; the cron calls this."""
-        if self._memory.catch_up():
-            used = self._beside_data(self._buffer_bytes()) + self._memory.settled
-            self.peak_bytes = max(self.peak_bytes, used)
-            if self._memory.is_exact:
-                self.node.eviction.recheck()
+        self.node.client_memory.poll()
+        self._catch_up(_CRON_KEYS)
+
+    def _catch_up(self, keys: int) -> None:
+        if not self._memory.catch_up(keys):
+            return
+        used = self._beside_data(self.node.client_memory.total) + self._memory.settled
+        self.peak_bytes = max(self.peak_bytes, used)
+        if self._memory.is_exact:
+            self.node.eviction.recheck()
+        else:
+            self._await_idle()
+
+    def _await_idle(self) -> None:
+        """Take further steps between requests, so that INFO finds little left to measure.
+
+        Idleness goes by traffic and not by CPU time, which keeps a simulation deterministic.
+        """
+        if not self._awaits_idle:
+            self._awaits_idle = True
+            self.node.call_later(_IDLE_S, partial(self._use_idle_time, self._received))
+
+    def _use_idle_time(self, received_before: int) -> None:
+        self._awaits_idle = False
+        if self.node.asleep:
+            return  # the cron starts over
+        if self._received - received_before < _IDLE_BYTES:
+            self._catch_up(STEP_KEYS)
+        elif not self._memory.is_exact:
+            self._await_idle()
+
+    @property
+    def _received(self) -> int:
+        return self.node.bytes_in + self.node.replication.replicaside.bytes_in
 
     def note_memory(self, *, exceeded: bool) -> None:
         """Record whether memory is above `maxmemory` after an attempt to evict."""
@@ -181,11 +205,9 @@ class Stats:
         """For how long memory was above `maxmemory` in all."""
         return self._exceeded_s + self.current_eviction_exceeded_s
 
-    def _beside_data(self, buffered: int) -> int:
+    def _beside_data(self, client_bytes: int) -> int:
         """The program, its clients and the replication stream."""
-        node = self.node
-        stream = node.replication.masterside.buffer_bytes
-        return STARTUP_BYTES + CLIENT_BYTES * len(node.clients) + buffered + stream
+        return STARTUP_BYTES + client_bytes + self.node.replication.masterside.buffer_bytes
 
     def _not_counted(self) -> int:
         """What replicas have not taken, beyond the size of the backlog.
@@ -199,26 +221,17 @@ class Stats:
         limit = self.node.config.maxmemory
         if not limit:
             return True
-        used = self._beside_data(self._buffered) + self._memory.settled - self._not_counted()
-        return used + size <= limit
+        used = self._beside_data(self.node.client_memory.total) + self._memory.settled
+        return used - self._not_counted() + size <= limit
 
     def overhead(self) -> int:
         """The part of it that is not data: all of `_beside_data`, and the tables of keys."""
         keys = sum(len(db) + len(db.expires) for db in self.node.engine.databases)
-        return self._beside_data(self._buffer_bytes()) + _TABLE_BYTES_PER_KEY * keys
+        return self._beside_data(self.client_bytes()) + _TABLE_BYTES_PER_KEY * keys
 
     def client_bytes(self) -> int:
-        """What the connections hold."""
-        return self._buffer_bytes() + CLIENT_BYTES * len(self.node.clients)
-
-    def _buffer_bytes(self) -> int:
-        held = 0
-        for client in self.node.clients.values():
-            session = client.session
-            if session is not None and not client.is_replica:
-                held += session.parser.buffered + session.pending_bytes + client.multi_bytes
-                held += session.transport.get_write_buffer_size()
-        return held
+        """What the clients hold: the sum of `tot-mem` in CLIENT LIST, replicas aside."""
+        return self.node.client_memory.recount()
 
     @property
     def startup_bytes(self) -> int:

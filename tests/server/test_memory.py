@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import socket
+import time
 from collections.abc import Iterator
+from contextlib import ExitStack
 
 import pytest
 import redis
 
 from redislab import ReplicationLab, SingleLab
+from redislab.engine.ledger import Ledger
 from redislab.engine.memory import MemoryMeter
-from redislab.server.eviction import growth_bound, is_bounded
+from redislab.server.clients import memory as client_memory
+from redislab.server.eviction import UNBOUNDED, extra_growth, growth_bound
 from tests.differential.harness import read_cases
 from tests.engine.recount import recount
 from tests.engine.test_ledger import Checked
@@ -64,6 +69,13 @@ def reset(client: redis.Redis) -> redis.Redis:
 
 def used(client: redis.Redis) -> int:
     return client.info("memory")["used_memory"]
+
+
+def wait_for(condition) -> None:
+    deadline = time.monotonic() + 30
+    while not condition():
+        assert time.monotonic() < deadline
+        time.sleep(0.02)
 
 
 def write(client: redis.Redis, prefix: str, count: int, size: int = 100) -> None:
@@ -156,6 +168,93 @@ def test_data_take_about_as_much_as_in_redis(ours, real, call):
         return full - used(client)
 
     assert growth(ours) == pytest.approx(growth(real), rel=0.12)
+
+
+@pytest.mark.parametrize(
+    "call",
+    ["'createconsumer', 's', 'g', name", "'create', 's', name, 0"],
+    ids=["consumers", "groups"],
+)
+def test_names_in_a_stream_count(client, call):
+    client.xgroup_create("s", "g", mkstream=True)
+    before = used(client)
+    client.eval(
+        f"for i = 1, 1000 do local name = i .. ('x'):rep(1000) redis.call('xgroup', {call}) end", 0
+    )
+    least = 1.9e6 if "consumer" in call else 1e6
+    assert least < used(client) - before < least + 0.6e6
+
+
+def connect(client: redis.Redis) -> socket.socket:
+    kwargs = client.connection_pool.connection_kwargs
+    return socket.create_connection((kwargs["host"], kwargs["port"]))
+
+
+def test_idle_connections_leave_room_for_data(client):
+    with ExitStack() as stack:
+        for _ in range(200):
+            connection = stack.enter_context(connect(client))
+            connection.sendall(b"PING\r\n")
+            connection.recv(7)
+        wait_for(lambda: used(client) < 2 * MB)  # Redis takes seconds to shrink their buffers
+        client.config_set("maxmemory", "4mb")
+        write(client, "key", 5000)
+        assert client.dbsize() == 5000
+
+
+@pytest.mark.parametrize("read", ["GET large", "EVAL return(redis.call('get','large')) 0"])
+def test_replies_of_a_pipeline_count_toward_the_limit(client, read):
+    set_large(client, 500_000)
+    client.config_set("maxmemory", "10mb")
+    with client.pipeline(transaction=False) as pipe:
+        for _ in range(40):
+            pipe.execute_command(*read.split())
+        assert isinstance(
+            pipe.set("a", 1).execute(raise_on_error=False)[-1], redis.OutOfMemoryError
+        )
+    assert client.set("a", 1)
+
+
+def test_a_client_that_never_reads_causes_eviction_and_frees_memory_by_leaving(client):
+    write(client, "key", 1000)
+    set_large(client, 500_000)
+    client.expire("key:0", 1000)
+    client.config_set("maxmemory", "10mb", "maxmemory-policy", "volatile-lru")
+    with client.pubsub() as events, connect(client) as connection:
+        client.config_set("notify-keyspace-events", "Ee")
+        events.subscribe("__keyevent@0__:evicted")
+        assert events.get_message(timeout=10)["type"] == "subscribe"
+        connection.sendall(b"GET large\r\n" * 80)
+        assert events.get_message(timeout=10)["data"] == b"key:0"
+        with pytest.raises(redis.OutOfMemoryError):
+            client.set("a", 1)
+    wait_for(lambda: used(client) < 5 * MB)
+    assert client.set("a", 1)
+    client.config_set("notify-keyspace-events", "")
+
+
+@pytest.mark.parametrize(
+    ("command", "count"),
+    [
+        ("XADD k{} * f v", 1500),
+        ("SETBIT k{} 8000000 1", 10),
+        ("BITFIELD k{} SET u8 8000000 1", 10),
+        ("BITOP NOT k{} large", 30),
+        ("COPY large k{} DB 1", 30),
+        ("SUNIONSTORE k{} set", 100),
+    ],
+)
+def test_a_pipeline_of_small_requests_for_much_memory_stops_at_the_limit(client, command, count):
+    set_large(client, 200_000)
+    client.sadd("set", *[f"{number:01000}" for number in range(100)])
+    client.config_set("maxmemory", "6mb")
+    with client.pipeline(transaction=False) as pipe:
+        for number in range(count):
+            pipe.execute_command(*command.format(number).split())
+        first, *_, last = pipe.execute(raise_on_error=False)
+    assert not isinstance(first, Exception)
+    assert isinstance(last, redis.OutOfMemoryError)
+    assert used(client) < 7.2 * MB
 
 
 def test_frequently_used_keys_all_survive(client):
@@ -299,22 +398,73 @@ def test_far_from_the_limit_requests_are_not_checked_one_by_one(monkeypatch):
         monkeypatch.setattr(eviction, "make_room", lambda *_: False)
         assert client.set("alone", "x")
         assert client.pipeline(transaction=False).set("a", 1).incr("a").execute() == [True, 2]
+        assert client.xadd("stream", {"f": "v"})
+        pipe = client.pipeline(transaction=False).setbit("bits", 9, 1).copy("a", "b")
+        assert pipe.pfadd("hll", "x").incr("b").execute() == [0, True, 1, 3]
+        assert client.xgroup_create("stream", "group")
+        assert client.blmove("none", "other", 0.01) is None
         with pytest.raises(redis.OutOfMemoryError):
-            client.setrange("unbounded", 0, "x")
+            client.eval("#!lua\nreturn 'always checked'", 0)
 
 
-def test_bounded_commands_stay_within_their_bound():
+def test_info_and_client_list_agree_on_the_memory_of_clients():
+    with SingleLab(config={"maxmemory": "1gb"}) as lab:
+        node, client = node_of(lab), lab.client()
+        subscriber, queuing = lab.client().pubsub(), lab.client().pipeline()
+        subscriber.subscribe("a", "b")
+        queuing.watch("a", "b")
+        queuing.immediate_execute_command("MULTI")
+        queuing.immediate_execute_command("SET", "a", "x" * 5000)
+        listed = client.client_list()
+        own_request = sum(int(each["qbuf"]) + int(each["argv-mem"]) for each in listed)
+        total = sum(int(each["tot-mem"]) for each in listed) - own_request
+        assert node.client_memory.settle() == total > 3 * 1800 + 5000
+        assert client.info("memory")["mem_clients_normal"] == total
+        client.client_kill_filter(_type="pubsub")
+        assert node.client_memory.settle() == total - 1800 - 2 * 64
+
+
+def test_a_request_near_the_limit_measures_only_its_own_client(monkeypatch):
+    with SingleLab(config={"maxmemory": "1mb"}) as lab:
+        client, *_idle = clients = [lab.client() for _ in range(20)]
+        for each in clients:
+            each.ping()
+        own = client.client_id()
+        measured, held_by = set(), client_memory.held_by
+        monkeypatch.setattr(client_memory, "held_by", lambda c: measured.add(c.id) or held_by(c))
+        for _ in range(10):
+            client.set("key", "x" * 20_000)
+        lab.run_for(1)
+        assert measured == {own}
+
+
+def test_an_idle_server_catches_up_with_a_burst_of_writes_in_small_steps(monkeypatch):
+    with SingleLab(config={"enable-debug-command": "yes"}) as lab:
+        db = node_of(lab).engine.databases[0]
+        steps, settle = [], Ledger.settle
+        monkeypatch.setattr(Ledger, "settle", lambda *args: (steps.append(args[2]), settle(*args)))
+        lab.cli("DEBUG POPULATE 40000")
+        lab.run_for(0.3)
+        assert not db.unsettled
+        assert max(steps) <= 5000
+
+
+def test_commands_stay_within_the_memory_that_they_are_charged():
     with SingleLab() as lab:
-        node = node_of(lab)
-        bounded = {name for name, entry in node.quick_commands.items() if is_bounded(entry)}
-    checked = 0
+        quick = node_of(lab).quick_commands
+    checked, ran = 0, set()
     for case in read_cases():
         c = Checked()
+        c.check = lambda _words: None  # it would settle the keys before they are charged for
         for call in case.calls:
             before = c.meter.measure()
             c.run(call.words)
-            if call.words[0].lower() in bounded:
+            entry = quick.get(call.words[0].lower())
+            if entry is not None and entry.least <= len(call.words) <= entry.most:
                 checked += 1
+                ran.add(entry.name)
+                bound = growth_bound([call.words]) + extra_growth(entry.name, c.db, call.words)
                 # `has_room_for` holds back as much as is in use, of which 1000 bytes are little.
-                assert c.meter.measure() <= 2 * before + growth_bound([call.words]) + 1000, call
+                assert c.meter.measure() <= 2 * before + bound + 1000, call
+    assert ran >= UNBOUNDED | {entry.name for entry in quick.values() if "denyoom" in entry.flags}
     assert checked > 1000

@@ -89,6 +89,7 @@ class Limits:
         client = session.client
         if client is None or client in self._closing:
             return
+        self.node.client_memory.changed[client] = None
         limit = self.node.config.client_output_buffer_limit[_CLASSES[client.kind]]
         waiting = session.transport.get_write_buffer_size()
         most = limit.hard_bytes

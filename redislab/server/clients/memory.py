@@ -10,8 +10,7 @@ every run of the cron.
 from __future__ import annotations
 
 from collections.abc import Callable, Sequence
-from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     from redislab.server.clients.client import Client
@@ -24,15 +23,14 @@ _WATCHED_KEY_BYTES, _QUEUED_COMMAND_BYTES, _SUBSCRIPTION_BYTES = 64, 40, 64
 _PREFIX_BYTES = 64
 
 
-@dataclass(frozen=True, slots=True)
-class Held:
+class Held(NamedTuple):
     """Bytes that one client takes.
 
     Attributes:
         query: of what it has sent and what has not run yet.
         arguments: of the command that runs.
         queued: of the commands of its transaction.
-        output: of replies that its socket does not take.
+        output: of replies that wait for the end of its pipeline, or that its socket does not take.
         rest: of everything else.
     """
 
@@ -59,7 +57,7 @@ def held_by(client: Client, args: Sequence[bytes] = ()) -> Held:
     query = output = queued = 0
     if session is not None:
         query = session.parser.buffered + session.pending_bytes + _request_bytes(args)
-        output = session.transport.get_write_buffer_size()
+        output = session.reply_bytes + session.transport.get_write_buffer_size()
     elif client.is_master:
         query = client.node.replication.replicaside.unapplied_bytes
     rest = _CLIENT_BYTES + REPLY_BUFFER_BYTES + _WATCHED_KEY_BYTES * len(client.watched)
@@ -67,9 +65,59 @@ def held_by(client: Client, args: Sequence[bytes] = ()) -> Held:
     if client.tracker is not None:
         rest += _PREFIX_BYTES * len(client.tracker.prefixes)
     if client.multi is not None:
-        queued = sum(len(word) for _, words in client.multi for word in words)
+        queued = client.multi_bytes
         rest += _QUEUED_COMMAND_BYTES * len(client.multi)
     return Held(query, sum(map(len, args)), queued, output, rest)
+
+
+class ClientMemory:
+    """The running sum of `held_by` over the clients of a node, replicas aside.
+
+    A session notes its client in `changed` when it may hold more or less than before, so a request
+    pays for those clients only.
+
+    Attributes:
+        total: the sum as of the last `settle`.
+        changed: the clients to measure again.
+    """
+
+    def __init__(self, node: Node) -> None:
+        self._node = node
+        self.total = 0
+        self.changed: dict[Client, None] = {}
+        self._sizes: dict[Client, int] = {}
+        self._buffering: dict[Client, None] = {}
+
+    def settle(self) -> int:
+        """Measure the clients that may have changed; return the sum."""
+        changed, clients = self.changed, self._node.clients
+        for client in changed:
+            self.total -= self._sizes.pop(client, 0)
+            self._buffering.pop(client, None)
+            if client.id in clients and not client.is_replica:
+                held = held_by(client)
+                size = self._sizes[client] = held.total
+                self.total += size
+                if held.output or held.query:
+                    self._buffering[client] = None
+        changed.clear()
+        return self.total
+
+    def poll(self) -> None:
+        """Settle, including buffers that may have drained, which no callback reports."""
+        self.changed.update(self._buffering)
+        self.settle()
+
+    def recount(self) -> int:
+        """Measure every client; return the sum."""
+        self.changed.update(dict.fromkeys(self._node.clients.values()))
+        return self.settle()
+
+    def forget(self, client: Client) -> None:
+        """Stop counting a client that is gone."""
+        self.total -= self._sizes.pop(client, 0)
+        self.changed.pop(client, None)
+        self._buffering.pop(client, None)
 
 
 def _request_bytes(args: Sequence[bytes]) -> int:
