@@ -19,6 +19,9 @@ if TYPE_CHECKING:
 
 SAMPLES = 16
 STARTUP_BYTES = 876_192  # what an empty redis-server 7.0 reports
+# The buffers of a busy connection are larger than those of an idle one, so one such set is counted.
+# Exercise sheets show the resulting `used_memory` of a new server, which therefore must not change.
+_BUSY_BUFFER_BYTES = 18_200
 # A node is idle if it received less than this within this time: about 10,000 requests a second.
 _IDLE_BYTES, _IDLE_S = 512, 0.001
 _CRON_KEYS = 5 * STEP_KEYS  # measured at every sample, however busy the node is
@@ -207,7 +210,8 @@ class Stats:
 
     def _beside_data(self, client_bytes: int) -> int:
         """The program, its clients and the replication stream."""
-        return STARTUP_BYTES + client_bytes + self.node.replication.masterside.buffer_bytes
+        stream = self.node.replication.masterside.buffer_bytes
+        return STARTUP_BYTES + _BUSY_BUFFER_BYTES + client_bytes + stream
 
     def _not_counted(self) -> int:
         """What replicas have not taken, beyond the size of the backlog.
