@@ -20,6 +20,7 @@ from redislab.chaos.clustermonitor import ClusterMonitor
 from redislab.chaos.monitor import Monitor
 from redislab.chaos.run import CONFIG, SETTLE_STEP_SECONDS, Run
 from redislab.chaos.schedule import REPL_TIMEOUT_S, Action, ClusterSetup
+from redislab.cluster.model import Cluster
 from redislab.cluster.slots import key_slot, lowest, numbers
 from redislab.labs.arguments import WorldName
 from redislab.labs.cluster import KEYS_A_MOVE, ClusterLab
@@ -51,7 +52,7 @@ class ClusterRun(Run):
         self._dirty: dict[str, tuple[int, int]] = {}
         self._replicas: set[str] = set()  # as they were seen last
         self._inherited: dict[str, int] = {}  # the slots in which each had keys when it was elected
-        self._doubted: dict[str, int] = {}  # each master's slots that it takes for unclaimed
+        self._doubted: dict[str, int] = {}  # the slots of its shard that each takes for unclaimed
         self._given_up = 0  # those of them that it has yielded
         self.lab = ClusterLab(
             masters=setup.masters,
@@ -99,7 +100,7 @@ class ClusterRun(Run):
                 self._elections.append(Reign(now, each.name))
                 self._inherited[each.name] = _bits(nodes[each.name].key_slots.used())
         for name, node in nodes.items():
-            self._follow_doubts(now, seen[name], node.cluster.unclaimed)
+            self._follow_doubts(now, seen[name], node.cluster)
             if not seen[name].is_master:
                 self._replicas.add(name)
                 continue
@@ -114,7 +115,7 @@ class ClusterRun(Run):
                 given, inherited = _bits(cluster.importing), self._inherited.get(name, 0)
                 self.checks.keys(now, seen[name], _bits(foreign), given, inherited=inherited)
 
-    def _follow_doubts(self, now: float, seen: Sight, unclaimed: int) -> None:
+    def _follow_doubts(self, now: float, seen: Sight, cluster: Cluster) -> None:
         """Remember when a master loses a slot that it has taken for one that nobody claims.
 
         A ping that was overtaken makes a replica think that its master has given a slot up. Redis
@@ -126,7 +127,8 @@ class ClusterRun(Run):
             self._given_up |= gone
             told = f"{seen.name} yields slot {lowest(gone)}, which it took for unclaimed"
             self.notes.append(Failure(now, told))
-        self._doubted[seen.name] = unclaimed & seen.slots
+        # A replica counts too: it can win and yield the slot between two looks.
+        self._doubted[seen.name] = cluster.unclaimed & cluster.my_master.slots
 
     def _act(self, action: Action) -> None:
         if action.do in {"kill", "power_off", "restart"}:
