@@ -94,7 +94,8 @@ class ClusterChecks:
             first = self.winners.setdefault(int(won[1]), name)
             what = f"{name} is elected in epoch {won[1]}, in which {first} was"
             if first != name and int(won[1]) in self._shared:
-                self.notes.append(Failure(line.time, f"{what}, with the vote of {first}"))
+                known = f"as Redis 7.0 allows in different shards, {what}, with the vote of {first}"
+                self.notes.append(Failure(line.time, known))
             elif first != name:
                 self._fail(line.time, what)
         elif taken := _TAKEN.search(line.text):

@@ -118,7 +118,14 @@ class SentinelRun(Run):
             self.lab.wait_until(_is_in_sync, REPL_TIMEOUT_S, every=SETTLE_STEP_SECONDS)
             for node in self.lab.servers:
                 had[node.name] = values_of(self.lab.client(node, at=OBSERVER), keys)
-        except (redis.RedisError, TimeoutError) as failure:
+        except TimeoutError:
+            offsets = ", ".join(
+                f"{each.name} at {each.info.get('master_repl_offset')}"
+                for each in self.lab.snapshot().servers
+            )
+            self._fail(f"replicas do not reach their master's replication offset: {offsets}")
+            return
+        except redis.RedisError as failure:
             self._fail(f"the data cannot be compared: {failure}")
             return
         named = self.lab.master.name

@@ -62,6 +62,11 @@ def test_round_trip(wanted, user, password, db, secure, in_query):
     assert (access.tls is not None) == secure
 
 
+@given(st.text("ab+/=~._-!$*", min_size=1))
+def test_a_generated_password_needs_no_escapes_before_the_host(password):
+    assert read_addresses([f"redis://:{password}@cache"], {})[1].password == password
+
+
 pieces = st.sampled_from([*ODD, *TLS_OPTIONS, "redis://", "rediss://", "a", "1", "::1", "\ud800"])
 
 
