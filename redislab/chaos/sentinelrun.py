@@ -119,11 +119,9 @@ class SentinelRun(Run):
             for node in self.lab.servers:
                 had[node.name] = values_of(self.lab.client(node, at=OBSERVER), keys)
         except TimeoutError:
-            offsets = ", ".join(
-                f"{each.name} at {each.info.get('master_repl_offset')}"
-                for each in self.lab.snapshot().servers
-            )
-            self._fail(f"replicas do not reach their master's replication offset: {offsets}")
+            now = self.lab.snapshot()
+            lags = ", ".join(f"{each.name} {each.behind}" for each in now.followers)
+            self._fail(f"replicas do not catch up (bytes behind: {lags}); {_summary(now)}")
             return
         except redis.RedisError as failure:
             self._fail(f"the data cannot be compared: {failure}")
