@@ -8,6 +8,7 @@ there on with a new lab of the same past. A reader takes the run along as a scen
 from __future__ import annotations
 
 import re
+import warnings
 from collections.abc import Callable, Mapping
 from typing import Any, Generic, TypeVar
 from weakref import WeakSet
@@ -15,6 +16,7 @@ from weakref import WeakSet
 from redislab.labs import registry
 from redislab.labs.refusals import refusal
 from redislab.labs.scenarios.actions import Action
+from redislab.labs.scenarios.options import IgnoredOptionWarning
 from redislab.labs.scenarios.recorded import RecordedLab
 from redislab.labs.scenarios.scenario import Scenario
 from redislab.server.configuration.file import ConfigError
@@ -226,7 +228,9 @@ class ScenarioView(LabView, Generic[AnyLab]):
         """Load a reader's file, which may contain anything."""
         self._check_sim()
         try:
-            scenario = self.lab.read_scenario(text)
+            with warnings.catch_warnings():
+                warnings.simplefilter("ignore", IgnoredOptionWarning)  # a view has no stderr
+                scenario = self.lab.read_scenario(text)
         except ValueError as error:
             raise refusal(error, f"The file cannot be used: {_problem_with_file(error)}") from None
         if scenario.seconds > IMPORT_SECONDS_MAX:

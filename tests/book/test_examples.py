@@ -27,8 +27,13 @@ def python_blocks(page):
     return re.findall(r"(?ms)^```python\n(.*?)^```", (ROOT / page).read_text(encoding="utf-8"))
 
 
-# What an example prints, by the lab that it makes.
-PRINTS = {"SingleLab": "connected_clients:", "SentinelLab": "redis-", "RingLab": " keys moved"}
+# What an example prints, by a piece of its code.
+PRINTS = {
+    "INFO clients": "connected_clients:",
+    "with SentinelLab(": "redis-",
+    "lab.clock()": "None",
+    "with RingLab(": " keys moved",
+}
 
 
 def test_the_examples_of_the_readme_run():
@@ -39,7 +44,7 @@ def test_the_examples_of_the_readme_run():
             [sys.executable, "-c", block], cwd=ROOT, capture_output=True, text=True, check=False
         )
         assert done.returncode == 0, done.stderr
-        [printed] = [text for lab, text in PRINTS.items() if f"with {lab}(" in block]
+        [printed] = [text for code, text in PRINTS.items() if code in block]
         assert printed in done.stdout
 
 

@@ -11,6 +11,9 @@ BROKEN_UPSTREAM = "It sets `repl-diskless-load yes`, which Redis 7.0.15 rejects 
 SCRIPT_TEST = "Fullsync should not free scripting engine on a replica while a {} is running"
 
 KNOWN_FAILURES = {
+    "unit/type/string": {
+        "trim on SET with big value": "It runs only if INFO names jemalloc. Ours has none.",
+    },
     "integration/replication": {
         "diskless replication child being killed is collected": NO_CHILD,
         "replication child dies when parent is killed - diskless: yes": NO_CHILD,

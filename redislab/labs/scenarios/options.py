@@ -29,6 +29,10 @@ _SET_BY_LAB = frozenset({"host", "port", "connection_pool", "retry"})
 _FIELDS_OF_WRITE = {"rate": "rate", "at": "a"}
 
 
+class IgnoredOptionWarning(UserWarning):
+    """An action has an option that makes no difference to it."""
+
+
 def check_options(action: Action, kind: Kind) -> None:
     """Raise ValueError if an option of an action is unknown, given twice, or missing.
 
@@ -52,7 +56,7 @@ def check_options(action: Action, kind: Kind) -> None:
             hint = meant(name, known) or f"; it takes {listed or 'none'}"
             problem = f"{do} has no option {name!r:.60}{hint}"
             require(do in _FIXED, problem)
-            warnings.warn(f"{problem} (ignored)", stacklevel=3)
+            warnings.warn(f"{problem} (ignored)", IgnoredOptionWarning, stacklevel=3)
     for name in required:
         require(name in options, f"{do} needs the option {name!r}")
     # A client may first read these in a task that nobody waits for.
