@@ -143,6 +143,10 @@ class ReplicaSide:
         """Try to reach the master; the line is for the log."""
         if self.master is None or self.link is not None or self.node.stopping:
             return
+        if not self.replication.started:
+            # A cluster can demote a node that is still loading. After a full sync now, the rest of
+            # its own files would be applied to the master's data. `Replication.start` connects.
+            return
         host, port = self.master
         self.node.log.notice(line.format(host, port))
         self.link = MasterLink(self)

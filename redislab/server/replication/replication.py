@@ -41,6 +41,7 @@ class Replication:
 
     Attributes:
         history: which stream the node's data comes from, and how far it is.
+        started: whether the node has loaded its own files; it connects to no master before.
     """
 
     def __init__(self, node: Node) -> None:
@@ -50,7 +51,7 @@ class Replication:
         self.replicaside = ReplicaSide(self)
         self.waits = Waits(self)
         self.failover = Failover(self)
-        self._started = False
+        self.started = False
         self._expired: list[tuple[int, bytes]] = []
         self.take_role()
         for name in ("min-replicas-to-write", "min-replicas-max-lag"):
@@ -71,7 +72,7 @@ class Replication:
 
     def start(self) -> None:
         """The node begins: follow the master that the configuration names."""
-        self._started = True
+        self.started = True
         self._expired.clear()
         self.node.call_later(_TICK_SECONDS, self._tick)
         if self.replicaside.master is not None:
@@ -105,7 +106,7 @@ class Replication:
 
     def note_expired(self, database: Keyspace, key: bytes) -> None:
         """A key was left out when data were loaded, for its time had come; replicas may have it."""
-        if not self._started:
+        if not self.started:
             self._expired.append((database.index, key))
 
     def reset_statistics(self) -> None:
