@@ -34,6 +34,11 @@ class ClusterHost(Host, Protocol):
         ...
 
     @property
+    def defers_messages(self) -> bool:
+        """Whether messages of other nodes have to wait until its data are loaded."""
+        ...
+
+    @property
     def is_busy(self) -> bool:
         """Whether it loads data or runs a slow script: it answers pings, but no timer goes off."""
         ...

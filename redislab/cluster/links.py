@@ -209,7 +209,7 @@ class Link(asyncio.Protocol):
     def data_received(self, data: bytes) -> None:
         """Messages, or a part of one."""
         membership = self.links.membership
-        if membership.host.asleep:
+        if membership.host.asleep or membership.host.defers_messages:
             self._held += data
             if self.transport is not None:
                 self.transport.pause_reading()

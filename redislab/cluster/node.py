@@ -247,6 +247,14 @@ class ClusterNode(Node):
     # -- what the membership asks (`ClusterHost`) ------------------------------------------------
 
     @property
+    def defers_messages(self) -> bool:
+        """Whether it is a master that loads its data at the start (`clusterAcceptHandler`).
+
+        A message could make it delete keys or sync with a new master in the middle of the load.
+        """
+        return self.persistence.loading.is_starting and not self.replication.is_replica
+
+    @property
     def is_busy(self) -> bool:
         """Whether it loads data or runs a slow script."""
         is_loading = bool(self.replication.replicaside.loading) or self.persistence.loading.running

@@ -1,5 +1,6 @@
 """A restarted master that learns of its successor while it is still loading its own files."""
 
+from redislab.cluster.node import ClusterNode
 from tests.cluster.town import Town, keys_of
 
 KEYS = keys_of(0, 20)
@@ -13,7 +14,9 @@ def lists_of(town, name):
     return [client.lrange(key, 0, -1) for key in KEYS]
 
 
-def test_the_rest_of_its_file_is_not_replayed_onto_the_new_masters_data():
+def test_the_rest_of_its_file_is_not_replayed_onto_the_new_masters_data(monkeypatch):
+    # Let it read the bus while it loads, as a replica does, so that only replication guards it.
+    monkeypatch.setattr(ClusterNode, "defers_messages", False)
     with Town(appendonly="yes", **SLOW) as town:
         for n in range(ROUNDS):
             for key in KEYS:

@@ -57,6 +57,11 @@ class Loading:
         self._slice_began = 0.0
         self._starting = False
 
+    @property
+    def is_starting(self) -> bool:
+        """Whether the node is still loading and opening its files after its start."""
+        return self._starting
+
     # -- the start of a node -----------------------------------------------------------------------
 
     async def start_up(self) -> None:
