@@ -5,7 +5,7 @@
 - No two masters have the same epoch, and so a slot has one owner in an epoch.
 - A master has no key in a slot that it neither serves nor is given.
 
-Three exceptions follow from how Redis Cluster works. Whoever is given a slot takes a new epoch
+Three exceptions follow from how Redis Cluster works. A node that gets a slot takes a new epoch
 without asking anybody (`clusterBumpConfigEpochWithoutConsensus` in `src/cluster.c` of Redis 7.0),
 and another node may get the same one. That is excused only if one of the two has taken it in this
 way, and noted if both name themselves the owner of a slot. And a replica that is elected keeps

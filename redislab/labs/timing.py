@@ -41,9 +41,9 @@ class TimedLab(ABC):
         Raises:
             TimeoutError: The coroutine was not done within `timeout` seconds of the lab's clock.
         """
-        told: Any = coroutine
-        if not iscoroutine(told):
-            raise TypeError(f"run takes a coroutine, `lab.run(work())`, not {told!r}")
+        argument: Any = coroutine
+        if not iscoroutine(argument):
+            raise TypeError(f"run takes a coroutine, `lab.run(work())`, not {argument!r}")
         try:
             world = self._world
             if timeout is not None and math.isnan(timeout):
@@ -87,10 +87,11 @@ class TimedLab(ABC):
         Raises:
             TimeoutError: The condition did not hold in time. The message shows the last snapshot.
         """
-        told: Any = condition
-        if not callable(told):
+        argument: Any = condition
+        if not callable(argument):
             raise TypeError(
-                f"condition is a function of a snapshot, `lambda now: now.master.up`, not {told!r}"
+                "condition is a function of a snapshot, `lambda now: now.master.up`,"
+                f" not {argument!r}"
             )
         ends = self.now + check_duration(timeout, "timeout")
         check_span(every, "every")
@@ -117,11 +118,11 @@ class TimedLab(ABC):
         Raises:
             TypeError: The action is not a function; `lab.pause("redis-1")` is the result of a call.
         """
-        told: Any = action
-        if not callable(told):
+        argument: Any = action
+        if not callable(argument):
             raise TypeError(
                 "after takes seconds, a function and its arguments,"
-                f" `lab.after(5, lab.pause, 'redis-1')`, not {told!r}"
+                f" `lab.after(5, lab.pause, 'redis-1')`, not {argument!r}"
             )
 
         def act() -> None:

@@ -2,7 +2,7 @@
 
 Apart from its connections, the blocking client sleeps between its tries, and moves subscriptions to
 shard channels in a thread. In a simulation the first would let no time pass, and the second would
-run the loop beside whoever runs it already. There it gets a subclass that does neither. Other
+run the loop while another thread runs it. There it gets a subclass that does neither. Other
 clients of the process are not affected.
 
 From redis-py 8.2 on, both clients also limit how often they refresh their slot map. They get the
