@@ -231,6 +231,16 @@ class TestMove:
         assert file.read_text() == before.replace(f"\n{line}", f"\n{line.replace(old, new)}")
         assert file.stat().st_mode & 0o777 == 0o640
 
+    def test_a_move_compares_names_as_text_and_replaces_a_unix_socket(self, proxy):
+        file = proxy.path(11, "nutcracker.yml")
+        old, new = ("{}:{}".format(*proxy.address(server)) for server in (22, 25))
+        text = file.read_text().replace(old, "/run/redis.sock")
+        for shard, name in (("shard-1", "01"), ("shard-2", "1"), ("shard-3", "1.0")):
+            text = text.replace(f" {shard}\n", f" {name}\n")
+        file.write_text(text)
+        assert proxy.move(11, "1", 25).ok
+        assert file.read_text() == text.replace("/run/redis.sock", new)
+
     def test_a_working_proxy_is_not_restarted_with_an_invalid_file(self, proxy):
         file = proxy.path(11, "nutcracker.yml")
         file.write_text(file.read_text().replace("timeout:", "timeuot:"))

@@ -22,8 +22,9 @@ flock -w 30 9 || fail 1 "another move is still running"
 trap 'rm -f "$file.new"' EXIT
 cp -p "$file" "$file.new"
 edited=$(awk -v name="$1" -v address="$2:$3:" '
-  { shard = $3; gsub(/["\047\r]/, "", shard) } # without quotes and a Windows line end
-  $1 == "-" && shard == name { sub(/[^ "\047]+:[0-9]+:/, address); found = 1 }
+  { shard = $3; sub(/["\047\r].*/, "", shard) } # up to a quote or a Windows line end
+  # Compare as text, or 1 would equal 01. The old address may be a Unix socket.
+  $1 == "-" && shard "" == name "" { found += sub(/[^ \t"\047]+:/, address) }
   { print }
   END { exit !found }' "$file") || fail 2 "no shard named $1 in $file"
 

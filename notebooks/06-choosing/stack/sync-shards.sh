@@ -19,7 +19,7 @@ masters=$("$bin/ask-sentinels.sh" $shards) || exit 1
 
 status=0
 for shard in $shards; do
-  master=$(echo "$masters" | awk -v name="$shard" '$1 == name { print $2, $3 }')
+  master=$(echo "$masters" | awk -v name="$shard" '$1 "" == name { print $2, $3 }')
   if [ -z "$master" ]; then
     echo "$shard: no majority of Sentinels names a master" >&2
     status=1
