@@ -207,13 +207,15 @@ class AttachedLab:
             DrillsOffError: This would be a load, and drills are not allowed.
             ValueError: There is no such test.
             LookupError: It would write, and no master can be reached.
+            benchmark.ConnectError: A connection was lost. With drills, `reconnect=True` goes on.
         """
         from redislab import benchmark
 
         for name in rules.CONNECTION_OPTIONS:
             if name in options:
                 raise TypeError(f"measure takes no {name}=: it connects to a node of the lab")
-        options = {"clients": 1, "duration_s": 1.0, **options}
+        # The load generator cannot verify a new connection, which may lead to another server.
+        options = {"clients": 1, "duration_s": 1.0, "reconnect": False, **options}
         if heavy := rules.heavy_option(options):
             shown = f"={options[heavy]}" if isinstance(options[heavy], int | float) else ""
             self._drill(f"a load with {heavy}{shown}")

@@ -8,6 +8,7 @@ A connection to a node verifies the server's identity before it carries a caller
 from __future__ import annotations
 
 import asyncio
+import os
 import socket
 import ssl
 from collections.abc import Awaitable, Callable, Sequence
@@ -54,9 +55,13 @@ class Connector:
         try:
             self.context = None if tls is None else tls_context(tls)
         except (OSError, ValueError) as failure:
-            raise AddressError(
-                f"cannot set up TLS ({failure}): check the files, the ciphers and ssl_password"
-            ) from None
+            files = (tls.cacert, tls.cert, tls.key) if tls else ()
+            # OpenSSL does not say which file it could not open.
+            unreadable = [each for each in files if each and not os.access(each, os.R_OK)]
+            advice = "check the files, the ciphers and ssl_password"
+            if unreadable:
+                advice = f"cannot read {' and '.join(unreadable)}"
+            raise AddressError(f"cannot set up TLS ({failure}): {advice}") from None
 
     def blocking(self, access: Access, route: Route) -> type[redis.Connection]:
         """Return a connection class for redis-py's blocking clients."""

@@ -59,6 +59,7 @@ class Finder(ABC):
         self._given = dict(given)
         self._failures: dict[tuple[Endpoint, str], tuple[float, Failure]] = {}
         self._outside: dict[str, str] = {}
+        self._abandoned: dict[str, str] = {}  # given addresses whose node has moved to another
         self._last: Topology = {}
 
     @property
@@ -66,7 +67,7 @@ class Finder(ABC):
         """The addresses that the lab cannot use, each with the reason."""
         given = {str(at): it.reason for at, it in self._given.items() if isinstance(it, Failure)}
         nodes = {str(node.endpoint): node.problem for node in self._last if node.problem}
-        return given | self._outside | nodes
+        return given | self._abandoned | self._outside | nodes
 
     async def look(self) -> Topology:
         """Ask who is there now.
@@ -140,7 +141,10 @@ class Finder(ABC):
         if node is None:
             node = self._members.add(Node(found.endpoint, found.kind == "sentinel"))
         if node.problem or not node.run_id or (is_given and not node.is_given):
+            if node.problem and node.is_given:
+                self._abandoned[str(node.endpoint)] = node.problem
             node.endpoint, node.is_given = found.endpoint, is_given
+        self._abandoned.pop(str(found.endpoint), None)
         self._record(node, found)
         return node
 

@@ -59,7 +59,7 @@ def is_write(command: str) -> bool:
 
 def heavy_option(options: Mapping[str, Any]) -> str | None:
     """Return the first option of `measure` that makes it more than a light load."""
-    defaults = {"requests": None, "keepalive": True, "tracking": False}
+    defaults = {"requests": None, "keepalive": True, "reconnect": False, "tracking": False}
     for name, value in options.items():
         if name in LOAD_LIMITS:
             if value is None or not value <= LOAD_LIMITS[name]:

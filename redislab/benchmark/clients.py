@@ -197,7 +197,7 @@ class LoadLoop(ABC):
     def _lose(self, client: Client, error: OSError | None) -> None:
         """A connection broke: the end of the run, or an error that counts and a new connection."""
         refused = isinstance(error, ConnectionRefusedError | TimeoutError)
-        if self.settings.stop_on_error:
+        if self.settings.stop_on_error or not self.settings.reconnect:
             if refused and error is not None:
                 raise ConnectError(refusal(self.settings, client.node, error))
             reason = "Server closed the connection" if error is None else error.strerror

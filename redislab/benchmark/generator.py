@@ -140,7 +140,7 @@ class _ClosedLoop(LoadLoop):
         try:
             client.use(begin_connect(self.settings, client.node))
         except ConnectError:
-            if self.settings.stop_on_error:
+            if self.settings.stop_on_error or not self.settings.reconnect:
                 raise
             self._count_error("connection refused")
             self._forfeit(client)

@@ -88,6 +88,7 @@ class Settings:
         digits: significant digits of the latencies, 1 to 5.
         stop_on_error: whether the first error ends the run; otherwise errors are counted by kind
             and lost connections opened again.
+        reconnect: False ends the run at a lost connection, even without `stop_on_error`.
     """
 
     workload: Workload
@@ -113,6 +114,7 @@ class Settings:
     window_s: float = 0.25
     digits: int = 3
     stop_on_error: bool = False
+    reconnect: bool = True
 
     def __post_init__(self) -> None:
         """Refuse what cannot be run.

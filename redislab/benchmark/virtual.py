@@ -186,7 +186,7 @@ class _Load:
         try:
             errors = await connection.ask(self._maker.batch(size), size)
         except OSError as error:
-            if self._settings.stop_on_error:
+            if self._settings.stop_on_error or not self._settings.reconnect:
                 raise ConnectError(f"Error: {error.strerror or error}") from None
             self._count("connection lost")
             await self._reconnect(connection)

@@ -1,5 +1,6 @@
 """An address changes hands after `attach`: strangers get no write, and rightful successors do."""
 
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 
 import pytest
@@ -9,6 +10,8 @@ from redis.retry import Retry
 
 from redislab import attach
 from redislab.attached import watcher
+from redislab.attached.rules import DrillsOffError
+from redislab.benchmark import ConnectError
 from redislab.worlds.ports import free_port
 from tests.attached.servers import PASSWORD, until_linked, until_online, url, write_some
 from tests.patience import until
@@ -90,6 +93,40 @@ def test_a_running_writer_and_an_earlier_client_verify_an_announced_address(
             client.set("a", 1)
         with pytest.raises(LookupError, match="unrelated server"):
             lab.measure("SET")
+
+
+def test_a_load_ends_when_its_address_changes_hands(start, forward):
+    master, stranger = start(), start()
+    tunnel = forward(master.port)
+
+    def switch():
+        until(lambda: master.calls().get("set"), "the load does not start")
+        tunnel.point_at(stranger.port)
+
+    with attach(url(tunnel.port), drills=True) as lab, ThreadPoolExecutor() as pool:
+        switched = pool.submit(switch)
+        with pytest.raises(ConnectError):
+            lab.measure("SET", duration_s=60, rate=100)
+        switched.result()
+    assert "set" not in stranger.calls()
+
+
+def test_a_load_that_reconnects_is_a_drill(start):
+    with attach(start().url) as lab, pytest.raises(DrillsOffError, match="reconnect"):
+        lab.measure("SET", reconnect=True)
+
+
+def test_a_given_address_stays_listed_after_its_server_is_found_elsewhere(start, forward):
+    master, stranger = start(), start()
+    until_linked(start(f"replicaof 127.0.0.1 {master.port}"))
+    until_online(master, 1)
+    tunnel = forward(master.port)
+    with attach(url(tunnel.port)) as lab:
+        tunnel.point_at(stranger.port)
+        ports = lambda: {each.port for each in lab.nodes.values()}  # noqa: E731
+        until(lambda: lab.snapshot() and master.port in ports(), "the master is not found again")
+        until(lambda: "unrelated" in str(lab.unreachable), "the stranger is not reported")
+        assert list(lab.unreachable) == [f"127.0.0.1:{tunnel.port}"]
 
 
 def test_the_watcher_reports_a_stranger_and_takes_the_server_back(

@@ -152,6 +152,13 @@ def test_all_connections_send_the_host_name(secured, files, forward):
     assert all(b"localhost" in hello for hello in hellos)
 
 
+@pytest.mark.parametrize("option", ["ssl_ca_certs", "ssl_certfile", "ssl_keyfile"])
+def test_a_missing_file_is_named(secured, option):
+    _, address, options = secured
+    with pytest.raises(ValueError, match=r"cannot read \S*missing\.pem$"):
+        attach(address, **options | {option: "missing.pem"})
+
+
 def test_a_wrong_key_password_is_reported_without_it(secured):
     _, address, options = secured
     for password in ("wr0ng-Secret", None):
