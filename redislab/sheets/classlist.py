@@ -13,7 +13,7 @@ import re
 import unicodedata
 from collections import Counter
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from redislab.sheets.seeds import plain_id
@@ -155,11 +155,13 @@ class Student:
         id: what tells them apart, as it stands in the list.
         name: their name; "" if the list has none.
         row: the line of the file, from 1.
+        aliases: other identifiers in the row: the platform's user ID, a login, an email address.
     """
 
     id: str
     name: str = ""
     row: int = 0
+    aliases: tuple[str, ...] = field(default=(), compare=False)
 
     def __str__(self) -> str:
         return self.id
