@@ -167,6 +167,27 @@ class Student:
         return self.id
 
 
+@dataclass(frozen=True)
+class Roster:
+    """A class list: its students, and the platform that exported it ("" for a plain list)."""
+
+    students: list[Student]
+    platform: str = ""
+
+    def describe(self) -> str:
+        """Report how the list was read."""
+        return f"Class list: {len(self.students)} students"
+
+
+def read_roster(
+    path: Path, *, id_column: str | None = None, name_column: str | None = None
+) -> Roster:
+    """Read a class list. Columns are chosen by heading or by number, from 1."""
+    if id_column or name_column:
+        raise ClassListError("columns cannot be chosen yet")
+    return Roster(read_class(path))
+
+
 def read_class(path: Path) -> list[Student]:
     """The students of a class list, in its order.
 
