@@ -36,6 +36,7 @@ dependencies:
       - jupyterlab==4.6.6
       - nbclient==0.11.0
       - nbformat==5.11.1
+      - openpyxl==3.1.5
       - papermill==2.7.0
       - plotly==7.1.0
       - PyYAML==6.0.3

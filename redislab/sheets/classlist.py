@@ -1,150 +1,45 @@
-"""Reads `class.csv` as people save it, or says which row is wrong and why.
+"""Read a class list as a learning platform exports it or as people save it.
 
-The file has a row for each student with a number or another name that is theirs alone, and perhaps
-their name. Everything else about it differs: separators, encodings, headings in many languages, a
-title above the headings, empty lines. All cells are text, so numbers keep their zeros.
+The file has a row for each student, with an ID that is theirs alone and perhaps their name.
+Everything else varies: separators, encodings, the language of the headings, titles, totals and
+signatures. The `roster` package has the steps; this module puts them together.
 """
 
 from __future__ import annotations
 
-import csv
-import io
 import re
-import unicodedata
 from collections import Counter
-from collections.abc import Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+from redislab.sheets.roster.columns import Layout, lay_out
+from redislab.sheets.roster.headings import id_rank, word
+from redislab.sheets.roster.platforms import Format, added_by_platform, participant_number
+from redislab.sheets.roster.rows import Pattern, why_no_student
+from redislab.sheets.roster.table import (
+    FILE_BYTES_MAX,
+    ClassListError,
+    Row,
+    decode,
+    separator_in,
+    text_rows,
+)
+from redislab.sheets.roster.workbook import UNCALCULATED, worksheets
 from redislab.sheets.seeds import plain_id
 
-# Headings of the column that tells students apart, as they are compared (see `_word`). The first
-# groups are the better ones: a list can have a user name and an address, too.
-_IDS = (
-    [
-        "studentid",
-        "studentnumber",
-        "studentno",
-        "studentnr",
-        "matriculationnumber",
-        "matriculation",
-        "matrikelnummer",
-        "matrikelnr",
-        "matrikel",
-        "matrnr",
-        "matrno",
-        "martikelnummer",
-        "numerodetudiant",
-        "numeroetudiant",
-        "netudiant",
-        "numerodematricula",
-        "matricula",
-        "matricola",
-        "numeromatricola",
-        "studentnummer",
-        "opiskelijanumero",
-        "numeralbumu",
-        "nralbumu",
-        "indeks",
-        "ogrencino",
-        "ogrencinumarasi",
-        "学号",
-        "學號",
-        "学籍番号",
-        "学生番号",
-        "학번",
-        "学生编号",
-        "номерстудента",
-        "номерзачетки",
-    ],
-    [
-        "id",
-        "idnr",
-        "idno",
-        "sisid",
-        "sisuserid",
-        "idnumber",
-        "idnummer",
-        "number",
-        "no",
-        "nr",
-        "nummer",
-        "numero",
-        "kennung",
-        "编号",
-        "編號",
-        "工号",
-    ],
-    [
-        "username",
-        "user",
-        "login",
-        "loginid",
-        "sisloginid",
-        "benutzername",
-        "nutzername",
-        "anmeldename",
-        "utilisateur",
-        "identifiant",
-        "usuario",
-        "utente",
-        "用户名",
-        "帐号",
-        "账号",
-        "ユーザー名",
-    ],
-    [
-        "email",
-        "emailaddress",
-        "mail",
-        "emailadresse",
-        "epost",
-        "courriel",
-        "correo",
-        "邮箱",
-        "电子邮件",
-        "電子郵件",
-        "メール",
-    ],
-)
-_NAMES = [
-    "name",
-    "fullname",
-    "student",
-    "studentname",
-    "displayname",
-    "nameofstudent",
-    "vollstandigername",
-    "nomcomplet",
-    "nombre",
-    "nombrecompleto",
-    "nomecompleto",
-    "姓名",
-    "名字",
-    "氏名",
-    "이름",
-    "имя",
-    "фио",
+__all__ = [
+    "ClassListError",
+    "Roster",
+    "Student",
+    "read_class",
+    "read_roster",
+    "separator_of",
+    "students_in",
 ]
-_LAST = [
-    "lastname",
-    "surname",
-    "familyname",
-    "nachname",
-    "familienname",
-    "nom",
-    "apellido",
-    "apellidos",
-    "cognome",
-    "姓",
-]
-_FIRST = ["firstname", "givenname", "forename", "vorname", "prenom", "nombres", "nomeproprio", "名"]
-_KNOWN = frozenset([*_NAMES, *_LAST, *_FIRST, *(each for group in _IDS for each in group)])
-_TITLE_ROWS_MAX = 15
 
-
-class ClassListError(ValueError):
-    """The class list cannot be used; the message names the row and the cause."""
+_ZIP = b"PK\x03\x04"
+_PLACEHOLDERS = frozenset({"", "-", "--", "\u2013", "\u2014", "?", "n/a"})
+_SPREADSHEET_ERROR = re.compile(r"#(N/A|NAME\?|[A-Z/0]+!)")
 
 
 @dataclass(frozen=True)
@@ -169,23 +64,71 @@ class Student:
 
 @dataclass(frozen=True)
 class Roster:
-    """A class list: its students, and the platform that exported it ("" for a plain list)."""
+    """A class list, and how it was read.
+
+    Attributes:
+        students: in the order of the list.
+        layout: the headings, the rows, and the columns that were chosen.
+        remarks: skipped rows and warnings, a line each.
+        separator: between the cells of the file; a comma for a workbook.
+    """
 
     students: list[Student]
-    platform: str = ""
+    layout: Layout = field(repr=False)
+    remarks: tuple[str, ...] = ()
+    separator: str = ","
+
+    @property
+    def platform(self) -> str:
+        """Where the list was exported: "canvas", "moodle", "blackboard", or "" if unknown."""
+        return self.layout.format.platform
 
     def describe(self) -> str:
-        """Report how the list was read."""
-        return f"Class list: {len(self.students)} students"
+        """Report which columns hold the ID and the name, and which rows were skipped and why."""
+        layout, first, count = self.layout, self.students[0], len(self.students)
+        names = " and ".join(map(layout.label, layout.names))
+        example = next((f", such as {each.name}" for each in self.students if each.name), "")
+        lines = [
+            f"Class list: {count} student{'s' * (count != 1)} ({layout.format.value})",
+            f"ID: {layout.label(layout.ids[0])}, such as {first.id}",
+            f"Name: {names}{example}" if names else "Name: none; choose one with --name-column",
+            *self.remarks,
+        ]
+        # Students write their own names, and a terminal obeys control characters.
+        return "\n  ".join(re.sub(r"[\x00-\x1f\x7f-\x9f]", "?", line) for line in lines)
 
 
 def read_roster(
     path: Path, *, id_column: str | None = None, name_column: str | None = None
 ) -> Roster:
-    """Read a class list. Columns are chosen by heading or by number, from 1."""
-    if id_column or name_column:
-        raise ClassListError("columns cannot be chosen yet")
-    return Roster(read_class(path))
+    """Read a class list from delimited text or an .xlsx workbook.
+
+    Args:
+        path: the file.
+        id_column: the heading of the IDs, or their column's number from 1.
+        name_column: likewise for the names; several columns are separated by commas.
+
+    Raises:
+        ClassListError: The file is no such list, or two rows are one student.
+    """
+    try:
+        data = _start_of(path)
+    except OSError as failure:
+        raise ClassListError(f"{path}: {failure.strerror}") from failure
+    if not data.strip():
+        raise ClassListError(f"{path} is empty")
+    if len(data) > FILE_BYTES_MAX:
+        raise ClassListError(
+            f"{path} is larger than {FILE_BYTES_MAX // 10**6} MB, the limit of a class list"
+        )
+    try:
+        if data.startswith(_ZIP):
+            return _from_workbook(data, id_column, name_column)
+        text = _text_of(data)
+        roster = _from_rows(text_rows(text), id_column, name_column)
+        return replace(roster, separator=separator_in(text))
+    except ClassListError as problem:
+        raise ClassListError(f"{path}: {problem}") from None
 
 
 def read_class(path: Path) -> list[Student]:
@@ -194,46 +137,12 @@ def read_class(path: Path) -> list[Student]:
     Raises:
         ClassListError: The file is no such list, or two rows are one student.
     """
-    try:
-        data = path.read_bytes()
-    except OSError as failure:
-        raise ClassListError(f"{path}: {failure.strerror}") from failure
-    if data.startswith((b"PK\x03\x04", b"\xd0\xcf\x11\xe0")):
-        raise ClassListError(f"{path} is a workbook: save it as CSV in your spreadsheet program")
-    if not data.strip():
-        raise ClassListError(f"{path} is empty")
-    try:
-        return students_in(_decoded(data))
-    except ClassListError as problem:
-        raise ClassListError(f"{path}: {problem}") from None
+    return read_roster(path).students
 
 
 def students_in(text: str) -> list[Student]:
     """The students in the text of a class list."""
-    rows = _rows(text)
-    if not rows:
-        raise ClassListError("there is no student in it")
-    at, head = _head(rows)
-    column = _id_column(head)
-    if column is None:
-        column = _lone_column(rows, head)
-    found: list[Student] = []
-    for number, cells in rows[at:]:
-        told = cells[column] if column < len(cells) else ""
-        if not told:
-            raise ClassListError(
-                f"row {number} has no student number in column {column + 1}: {_shown(cells)}"
-            )
-        if re.fullmatch(r"\d[.,]\d+[eE]\+\d+", told):
-            raise ClassListError(
-                f"row {number}: {told} is what a spreadsheet makes of a long number; format the"
-                " column as text, and save the list again"
-            )
-        found.append(Student(told, _name(cells, head, column), number))
-    if not found:
-        raise ClassListError("there are headings in it, and no student")
-    _check_unique(found)
-    return found
+    return _from_rows(text_rows(text), None, None).students
 
 
 def separator_of(path: Path) -> str:
@@ -242,128 +151,154 @@ def separator_of(path: Path) -> str:
     Raises:
         OSError: The file cannot be read.
     """
-    text = _decoded(path.read_bytes())
-    declared = re.match(r'"?sep=(.)', text)
-    return declared[1] if declared else _separator(text)
+    data = _start_of(path)
+    return "," if data.startswith(_ZIP) else separator_in(decode(data))
 
 
-def _decoded(data: bytes) -> str:
-    """The text, in the first encoding that makes sense of all of it."""
-    if data.startswith((b"\xff\xfe", b"\xfe\xff")):
-        return data.decode("utf-16", "replace")
-    if data[1:2] == b"\0" or data[:1] == b"\0":
-        return data.decode("utf-16-le" if data[1:2] == b"\0" else "utf-16-be", "replace")
-    try:
-        return data.decode("utf-8-sig")
-    except UnicodeDecodeError:
-        pass
-    texts = []
-    for encoding in ("gb18030", "big5", "shift_jis", "euc_kr", "cp1251", "cp1252"):
+def _start_of(path: Path) -> bytes:
+    with path.open("rb") as file:
+        return file.read(FILE_BYTES_MAX + 1)
+
+
+def _text_of(data: bytes) -> str:
+    if data.startswith(b"\xd0\xcf\x11\xe0"):
+        raise ClassListError(
+            "it is a binary .xls workbook, or has a password: save it as CSV or as .xlsx without"
+            " a password"
+        )
+    text = decode(data)
+    if re.match(r"\s*<(\?xml|!doctype|html|table|meta|head)", text[:1000], re.IGNORECASE):
+        raise ClassListError(
+            "it is a web page or XML: open it in your spreadsheet program and save it as CSV"
+        )
+    if text.startswith(("%PDF", "{\\rtf")) or len(re.findall(r"[\x01-\x08]", text[:2000])) > 3:
+        raise ClassListError("it is not a table: export the class list as CSV or .xlsx")
+    return text
+
+
+def _from_workbook(data: bytes, id_column: str | None, name_column: str | None) -> Roster:
+    """Read the first worksheet with a heading for IDs, else the first with any known heading."""
+    sheets = worksheets(data)
+    if not sheets:
+        raise ClassListError("there is no student in it")
+
+    def preference(title: str) -> int:
         try:
-            texts.append(data.decode(encoding))
-        except UnicodeDecodeError:
-            continue
-    # The right one makes words of the headings; without any, Western Europe is the best guess.
-    for text in texts:
-        words = {_word(each) for each in re.split(r'[,;\t|\r\n"]', text[:2000])}
-        if any(not word.isascii() for word in words & _KNOWN):
-            return text
-    return data.decode("cp1252", "replace")
+            layout = lay_out(sheets[title], id_column, name_column)
+        except ClassListError:
+            return 3
+        if id_rank(layout.heading(layout.ids[0])) is not None:
+            return 0
+        return 1 if layout.headings else 2
 
-
-def _rows(text: str) -> list[tuple[int, list[str]]]:
-    """The rows that are not empty, each with its line in the file."""
-    text = text.replace("\0", "")
-    separator = None
-    first, _, rest = text.partition("\n")
-    declared = re.fullmatch(r'"?sep=(.)"?\s*', first)  # a line that Excel understands
-    skipped = 0
-    if declared is not None:
-        separator, text, skipped = declared[1], rest, 1
-    reader = csv.reader(
-        io.StringIO(text, newline=""),
-        delimiter=separator or _separator(text),
-        skipinitialspace=True,
-    )
-    found = []
-    before = 0
+    title = min(sheets, key=preference) if len(sheets) > 1 else next(iter(sheets))
     try:
-        for row in reader:
-            cells = [_clean(cell) for cell in row]
-            if any(cells):
-                found.append((before + 1 + skipped, cells))
-            before = reader.line_num
-    except csv.Error as failure:
-        raise ClassListError(f"row {before + 1 + skipped}: {failure}") from failure
-    return found
+        roster = _from_rows(sheets[title], id_column, name_column)
+    except ClassListError as problem:
+        raise ClassListError(f'worksheet "{title}": {problem}') from None
+    others = ", ".join(f'"{each}"' for each in sheets if each != title)
+    remarks = [f'Read worksheet "{title}" only, and not {others}.'] if others else []
+    return replace(roster, remarks=(*remarks, *roster.remarks))
 
 
-def _clean(cell: str) -> str:
-    """A cell without what programs put around it."""
-    text = " ".join(cell.replace("\ufeff", "").split())
-    guarded = re.fullmatch(r'="(.*)"', text)  # how some keep a spreadsheet from counting with it
-    return guarded[1] if guarded else text.removeprefix("'")
+def _from_rows(rows: list[Row], id_column: str | None, name_column: str | None) -> Roster:
+    if not rows:
+        raise ClassListError("there is no student in it")
+    layout = lay_out(rows, id_column, name_column)
+    patterns = {at: Pattern(layout.values(at)) for at in layout.ids}
+    skipped = [(row, "a title or heading above the students") for row in layout.titles]
+    found: list[tuple[Row, int]] = []
+    for row in layout.rows:
+        # Only the student with a blank ID falls back to another column. Switching columns for
+        # the whole class would change every sheet as soon as one such student enrolls.
+        column = next((at for at in layout.ids if _value(row, at)), layout.ids[0])
+        reason = _why_skipped(row, column, layout, patterns[column])
+        if reason:
+            skipped.append((row, reason))
+        else:
+            _check_id(row, column)
+            found.append((row, column))
+    if not found:
+        raise ClassListError("there are headings in it, and no student")
+    used = {column for _, column in found}
+    layout.ids = [at for at in dict.fromkeys(layout.ids) if at in used]
+    students = [
+        Student(row.cell(column), _name(row, layout), row.line, _aliases(row, layout))
+        for row, column in found
+    ]
+    _check_unique(students)
+    remarks = [
+        *(
+            f"Row {row.line} has nothing in {layout.label(layout.ids[0])}, so its ID is"
+            f" {row.cell(column)} from {layout.label(column)}."
+            for row, column in found
+            if column != layout.ids[0]
+        ),
+        *(f"Skipped row {row.line} ({reason}): {row}" for row, reason in skipped),
+        *layout.warnings,
+    ]
+    return Roster(_with_own_aliases(students), layout, tuple(remarks))
 
 
-def _separator(text: str) -> str:
-    """What stands between the cells: what most lines have equally often."""
-    lines = [line for line in text.splitlines() if line.strip()][:50]
-
-    def agreement(mark: str) -> tuple[int, int]:
-        counts = Counter(line.count(mark) for line in lines if mark in line)
-        times, lines_with = counts.most_common(1)[0] if counts else (0, 0)
-        return lines_with, times
-
-    return max(",;\t|", key=agreement)
-
-
-def _word(cell: str) -> str:
-    """A heading as it is compared: without accents, spaces, marks and case."""
-    text = unicodedata.normalize("NFKD", cell.casefold())
-    return "".join(letter for letter in text if letter.isalnum())
-
-
-def _head(rows: Sequence[tuple[int, list[str]]]) -> tuple[int, list[str]]:
-    """Where the students begin, and the headings above them; none if there are no headings."""
-    for at, (_, cells) in enumerate(rows[:_TITLE_ROWS_MAX]):
-        words = [_word(cell) for cell in cells]
-        if _KNOWN.intersection(words) and not any(re.search(r"\d", cell) for cell in cells):
-            return at + 1, words
-    return 0, []
-
-
-def _id_column(head: list[str]) -> int | None:
-    for group in _IDS:
-        for at, word in enumerate(head):
-            if word in group:
-                return at
-    return None
-
-
-def _lone_column(rows: Sequence[tuple[int, list[str]]], head: list[str]) -> int:
-    """The column of the numbers where no heading names it: the first that tells all rows apart."""
-    if head and any(word in {*_NAMES, *_LAST} for word in head):
-        return next(at for at, word in enumerate(head) if word in {*_NAMES, *_LAST})
-    width = min(len(cells) for _, cells in rows)
-    for at in range(width):
-        cells = [row[at] for _, row in rows]
-        if all(re.search(r"\d", cell) for cell in cells) and len(set(cells)) == len(cells):
-            return at
-    if width == 1:
-        return 0
-    raise ClassListError(
-        "no column says who is who: give one the heading 'student id'; the first row is "
-        f"{_shown(rows[0][1])}"
+def _why_skipped(row: Row, column: int, layout: Layout, pattern: Pattern) -> str:
+    filled = [(at, cell) for at, cell in enumerate(row.cells) if cell]
+    if all(cell == layout.heading(at) for at, cell in filled):
+        return "the headings again"
+    name = _name(row, layout) if set(layout.names) - {column} else None
+    return added_by_platform(row, layout.headings) or why_no_student(
+        row, _value(row, column), name, pattern
     )
 
 
-def _name(cells: list[str], head: list[str], column: int) -> str:
-    def under(words: list[str]) -> str:
-        places = [at for at, word in enumerate(head) if word in words and at != column]
-        return cells[places[0]] if places and places[0] < len(cells) else ""
+def _value(row: Row, column: int) -> str:
+    cell = row.cell(column)
+    return "" if cell.casefold() in _PLACEHOLDERS else cell
 
-    whole = " ".join(filter(None, (under(_FIRST), under(_LAST))))
-    return under(_NAMES) or whole
+
+def _check_id(row: Row, column: int) -> None:
+    value = _value(row, column)
+    if not value:
+        raise ClassListError(
+            f"row {row.line} has no student number in column {column + 1}: {row}; fill it in, or"
+            " delete the row if it is not a student"
+        )
+    if re.fullmatch(r"\d([.,]\d+)?[eE]\+\d+", value):
+        raise ClassListError(
+            f"row {row.line}: {value} is what a spreadsheet makes of a long number; format the"
+            " column as text, and save the list again"
+        )
+    if value == UNCALCULATED:
+        raise ClassListError(
+            f"row {row.line}: the ID is a formula without a stored result; open the workbook in"
+            " your spreadsheet program, and save it again"
+        )
+    if _SPREADSHEET_ERROR.fullmatch(value):
+        raise ClassListError(f"row {row.line}: the ID is the spreadsheet error {value}")
+
+
+def _name(row: Row, layout: Layout) -> str:
+    parts = (_value(row, at) for at in layout.names)
+    return " ".join(part for part in parts if part and not _SPREADSHEET_ERROR.fullmatch(part))
+
+
+def _aliases(row: Row, layout: Layout) -> tuple[str, ...]:
+    values = [_value(row, at) for at in layout.identifiers]
+    if layout.format is Format.MOODLE_WORKSHEET:
+        values[0] = participant_number(values[0])
+    usable = (each for each in values if word(each) and not _SPREADSHEET_ERROR.fullmatch(each))
+    return tuple(dict.fromkeys(usable))
+
+
+def _with_own_aliases(students: list[Student]) -> list[Student]:
+    """Drop the aliases that repeat a student's ID, or that several students share."""
+    counts = Counter(alias for each in students for alias in {*map(plain_id, each.aliases)})
+    return [
+        replace(
+            each,
+            aliases=tuple(a for a in each.aliases if a != each.id and counts[plain_id(a)] == 1),
+        )
+        for each in students
+    ]
 
 
 def _check_unique(students: list[Student]) -> None:
@@ -371,8 +306,7 @@ def _check_unique(students: list[Student]) -> None:
     for each in students:
         other = seen.setdefault(plain_id(each.id), each)
         if other is not each:
-            raise ClassListError(f"rows {other.row} and {each.row} are the same student, {each.id}")
-
-
-def _shown(cells: list[str]) -> str:
-    return " | ".join(cells)[:80]
+            raise ClassListError(
+                f"rows {other.row} and {each.row} are the same student, {each.id}; if they are"
+                " not, choose another column with --id-column"
+            )

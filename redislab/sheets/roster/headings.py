@@ -1,0 +1,175 @@
+"""Recognize the headings of a class list, in many languages, and find the row they are in."""
+
+from __future__ import annotations
+
+import re
+import unicodedata
+from collections.abc import Collection, Sequence
+
+TITLE_ROWS_MAX = 30
+
+
+def word(cell: str) -> str:
+    """A heading as it is compared: without accents, spaces, punctuation and case."""
+    text = unicodedata.normalize("NFKD", cell.casefold())
+    return "".join(letter for letter in text if letter.isalnum())
+
+
+def words(text: str) -> frozenset[str]:
+    """The comparable forms of a comma-separated list of headings."""
+    return frozenset(word(each) for each in text.split(","))
+
+
+COUNTERS = words("number, no, nr, nummer, numero, 编号, 編號")
+"""Headings of student numbers in some lists, and of row numbers in others."""
+ROW_NUMBERS = words(
+    "序号, 序號, 番号, 번호, lfd nr, s no, sl no, sr no, serial no, serial number, row, row no,"
+    "row number, index, pos, n, lp, seq"
+)
+_STUDENT_NUMBERS = words(
+    "student id, student number, student no, student nr, matriculation number, matriculation,"
+    "matrikelnummer, matrikelnr, matrikel, matr nr, matr no, martikelnummer, numéro d'étudiant,"
+    "numéro étudiant, n étudiant, número de matrícula, matricula, matricola, numero matricola,"
+    "studentnummer, opiskelijanumero, numer albumu, nr albumu, indeks, öğrenci no,"
+    "ogrenci numarasi, 学号, 學號, 学籍番号, 学生番号, 学生编号, номер студента, номер зачетки"
+)
+_IDS = words("id, id nr, id no, sis id, sis user id, id number, id nummer, kennung, 工号")
+_LOGINS = words(
+    "username, user, login, login id, sis login id, benutzername, nutzername, anmeldename,"
+    "utilisateur, identifiant, usuario, utente, 用户名, 帐号, 账号"
+)
+_EMAILS = words(
+    "email, email address, mail, e-mail-adresse, e-post, courriel, correo, 邮箱, 电子邮件,"
+    "電子郵件, メール"
+)
+_MORE_IDS = words(
+    "학번, 考号, 学工号, 学籍号, roll no, roll number, reg no, registration no,"
+    "registration number, enrollment no, enrollment number, enrolment number, candidate number,"
+    "student code, org defined id, numéro d'identification, número de id,"
+    "número de identificación, número de identificação, codice identificativo, numer id,"
+    "индивидуальный номер, idナンバー, id号, user id, integration id"
+)
+_MORE_LOGINS = words(
+    "ユーザー名, ユーザ名, net id, nom d'utilisateur, nombre de usuario, gebruikersnaam, логин"
+)
+_MORE_EMAILS = words(
+    "adresse de courriel, adresse e-mail, dirección de correo, correo electrónico,"
+    "indirizzo email, endereço de email, e-mailadres, adres e-mail, адрес электронной почты,"
+    "メールアドレス, 电子邮件地址, 电子邮箱, 이메일, 이메일 주소, student email"
+)
+# A sheet's numbers are derived from the ID, so the column that a list's IDs come from must never
+# change between releases. New headings belong in the groups after the first four.
+ID_GROUPS = (
+    _STUDENT_NUMBERS,
+    _IDS | COUNTERS,
+    _LOGINS,
+    _EMAILS,
+    _MORE_IDS,
+    _MORE_LOGINS,
+    _MORE_EMAILS,
+)
+LOGINS = _LOGINS | _MORE_LOGINS
+EMAILS = _EMAILS | _MORE_EMAILS
+# Where a list has no IDs, the first of these columns stands in. The same rule applies.
+NAMES_AS_IDS = words(
+    "name, full name, student, student name, display name, name of student, vollständiger name,"
+    "nom complet, nombre, nombre completo, nome completo, 姓名, 名字, 氏名, имя, фио, last name,"
+    "surname, family name, nachname, familienname, nom, apellido, apellidos, cognome, 姓"
+)
+LAST_NAMES = words(
+    "last name, surname, family name, nachname, familienname, nom, nom de famille, apellido,"
+    "apellidos, cognome, sobrenome, apelido, achternaam, nazwisko, efternamn, фамилия, 姓, 姓氏, 성"
+)
+FIRST_NAMES = words(
+    "first name, given name, given names, forename, vorname, prénom, nombres, nome próprio,"
+    "voornaam, imię, förnamn, 名"
+)
+NAMES = (NAMES_AS_IDS - LAST_NAMES) | words(
+    "이름, 学生姓名, 全名, nome, naam, namn, volledige naam, полное имя, nom et prénom,"
+    "name vorname, nachname vorname, apellidos y nombre, last name first name"
+)
+_KNOWN = NAMES.union(LAST_NAMES, FIRST_NAMES, *ID_GROUPS, words("identifier"))
+_ALSO_VALUES = words("no, student, user")
+_COMPOUND_ID = re.compile(
+    r"学号|學號|学籍番号|matrikel|matriculation|student'?s?[ _-]?(id|number|no|nr)\b"
+    r"|\b(campus|university|school|college|person|learner)[ _-]?id\b"
+)
+
+
+def id_rank(heading: str) -> int | None:
+    """How good an ID the column under this heading is, 0 being best; None if it is no ID."""
+    plain = word(heading)
+    for rank, group in enumerate(ID_GROUPS):
+        if plain in group:
+            return rank
+    if len(heading) <= 40 and _COMPOUND_ID.search(heading.casefold()):
+        return ID_GROUPS.index(_MORE_IDS)
+    return None
+
+
+def is_known(cell: str) -> bool:
+    """Whether a cell is the heading of IDs or names."""
+    return len(cell) <= 80 and (word(cell) in _KNOWN or id_rank(cell) is not None)
+
+
+def heading_row(rows: Sequence[Sequence[str]], chosen: Collection[str] = ()) -> int | None:
+    """The index of the row of headings, if a heading is known or `chosen` by the instructor."""
+    asked = {word(each) for each in chosen} - {""}
+    best: int | None = None
+    best_known: list[str] = []
+    for at, cells in enumerate(rows[:TITLE_ROWS_MAX]):
+        known = [word(cell) for cell in cells if is_known(cell) or word(cell) in asked]
+        certain = [each for each in known if each not in _ALSO_VALUES]
+        if known and _is_student(rows, at):
+            continue
+        if best is None:
+            is_value = not is_known(cells[0]) and any(cell.isdecimal() for cell in cells)
+            if certain or (known and not is_value):
+                best, best_known = at, known
+        elif certain and known != best_known and at + 1 < len(rows) and not _has_colon(cells):
+            # What looked like headings can be part of the title, as in "Name: | Databases".
+            title = rows[best]
+            if (
+                len(certain) > len(best_known)
+                or _filled(cells) > _filled(title)
+                or (_filled(title) <= 2 and _has_digit(title) and not _has_digit(cells))
+                or any(is_known(cell) and _has_colon([cell]) for cell in title)
+            ):
+                best, best_known = at, known
+        elif not certain and any(re.fullmatch(r"\d{5,}|\S+@\S+", cell) for cell in cells[:1]):
+            break
+    return best
+
+
+def _is_student(rows: Sequence[Sequence[str]], at: int) -> bool:
+    """Whether a row is shaped like its neighbors, so that a "No" or "Name" in it is a value."""
+    cells = rows[at]
+    if not _has_digit(cells):
+        return False
+    if at + 1 == len(rows) or any(re.fullmatch(r"\S+@\S+", cell) for cell in cells):
+        return True
+    for other in (*rows[max(at - 1, 0) : at], rows[at + 1]):
+        for cell, beside in zip(cells, other, strict=False):
+            is_id = len(cell) >= 4 and re.fullmatch(r"[A-Za-z]{0,3}\d+", cell)
+            if is_id and re.sub(r"\d", "0", cell) == re.sub(r"\d", "0", beside):
+                return True
+            if cell == beside and word(cell) in _ALSO_VALUES:
+                return True
+    # Headings can be numbers, such as weeks, but not numbers that count on from the row above.
+    above = rows[at - 1] if at else ()
+    return any(
+        re.fullmatch(r"[0-9]{1,9}", cell) and str(int(cell) - 1) == beside
+        for cell, beside in zip(cells, above, strict=False)
+    )
+
+
+def _filled(cells: Sequence[str]) -> int:
+    return sum(map(bool, cells))
+
+
+def _has_digit(cells: Sequence[str]) -> bool:
+    return any(re.search(r"\d", cell) for cell in cells)
+
+
+def _has_colon(cells: Sequence[str]) -> bool:
+    return any(cell.endswith((":", "\uff1a")) for cell in cells)

@@ -1,0 +1,102 @@
+"""Recognize the exports of Canvas, Moodle and Blackboard, and the rows they add to a class."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Sequence
+from enum import Enum
+
+from redislab.sheets.roster.headings import EMAILS, FIRST_NAMES, LAST_NAMES, word, words
+from redislab.sheets.roster.table import Row
+
+_PARTICIPANT = words(
+    "participant, participante, partecipante, teilnehmer/in, teilnehmer, deelnemer, deltagare,"
+    "deltaker, uczestnik, osallistuja, partaidea, участник, 参加者, 参与者, 참여자"
+)
+_MOODLE_ONLY = words("course total (real), last downloaded from this course")
+_INSTITUTION = words("institution, institución, istituzione, instituição, instituut, 机构")
+
+
+class Format(Enum):
+    """A kind of class list. The value is how messages name it."""
+
+    PLAIN = "plain list"
+    CANVAS = "Canvas gradebook"
+    MOODLE_GRADES = "Moodle grade export"
+    MOODLE_WORKSHEET = "Moodle grading worksheet"
+    BLACKBOARD = "Blackboard gradebook"
+
+    @property
+    def platform(self) -> str:
+        """The platform's name in lower case; "" for a plain list."""
+        return "" if self is Format.PLAIN else self.value.split()[0].lower()
+
+
+def detect(headings: Sequence[str], rows: Sequence[Row]) -> Format:
+    """The format of a list with these headings and rows."""
+    plain = [word(each) for each in headings]
+    if not plain or not rows:
+        return Format.PLAIN
+    starts = plain[:2] == ["student", "id"] or plain[:3] == ["lastname", "firstname", "id"]
+    if starts and "section" in plain:
+        return Format.CANVAS
+    match = _numbered(rows[0].cell(0))
+    if match and (
+        word(match[1]) in _PARTICIPANT or {"maximumgrade", "lastmodifiedgrade"} & {*plain}
+    ):
+        return Format.MOODLE_WORKSHEET
+    if any(re.search(r"\[Total Pts:|[\] ]\|\d+$", each) for each in headings) or (
+        "username" in plain and {"lastaccess", "availability"} & {*plain}
+    ):
+        return Format.BLACKBOARD
+    if _MOODLE_ONLY & {*plain} or any(each.endswith(" (Real)") for each in headings):
+        return Format.MOODLE_GRADES
+    # In other languages the shape gives it away: names, an address, and "Type: Item (Display)".
+    if (FIRST_NAMES | LAST_NAMES) & {*plain[:2]} and EMAILS & {*plain}:
+        has_item = any(re.fullmatch(r"[^:]+: .+ \(\D+\)", each) for each in headings)
+        if has_item or _INSTITUTION & {*plain} or export_time_column(headings, rows) is not None:
+            return Format.MOODLE_GRADES
+    return Format.PLAIN
+
+
+def participant_number(identifier: str) -> str:
+    """The number in a Moodle worksheet's "Participant 501", which is also in folder names."""
+    match = _numbered(identifier)
+    return match[2] if match else ""
+
+
+def export_time_column(headings: Sequence[str], rows: Sequence[Row]) -> int | None:
+    """The last column of a Moodle grade export, if it holds the Unix time of the download."""
+    last = len(headings) - 1
+    times = {row.cell(last) for row in rows} - {""}
+    alike = len({each[:7] for each in times}) == 1
+    return last if alike and all(re.fullmatch(r"[12]\d{9}", each) for each in times) else None
+
+
+def is_points_row(row: Row) -> bool:
+    """Whether this is the row in which Canvas gives each assignment's maximum."""
+    return word(row.cell(0)) == "pointspossible"
+
+
+def added_by_platform(row: Row, headings: Sequence[str]) -> str:
+    """What a row is if the platform added it to the class; "" otherwise."""
+    if is_points_row(row):
+        return "Canvas's Points Possible row"
+    if all(re.fullmatch(r"|Muted|(Manual|Automatic) Posting.*", cell) for cell in row.cells):
+        return "Canvas's posting policy row"
+    if any(cell.endswith("_previewuser") for cell in row.cells):
+        return "Blackboard's preview user"
+    if {word(row.cell(0)), word(row.cell(0) + row.cell(1))} & {"studenttest", "teststudent"} or any(
+        len(cell) == 40 and re.fullmatch("[0-9a-f]+", cell) for cell in row.cells[:5]
+    ):
+        # Its name is translated, but its login is a hash, and the registrar gave it no number.
+        cells = {word(heading): row.cell(at) for at, heading in enumerate(headings)}
+        if {"sisloginid", "sisuserid", "section"} & {*cells} and not cells.get("sisuserid"):
+            named = "test" in word(row.cell(0) + row.cell(1))
+            if named or ("sisuserid" in cells and len(cells.get("sisloginid", "")) == 40):
+                return "Canvas's Test Student"
+    return ""
+
+
+def _numbered(identifier: str) -> re.Match[str] | None:
+    return re.fullmatch(r"(\D+)(\d+)", identifier)

@@ -1,0 +1,135 @@
+"""Decode delimited text into rows of cells, whatever its encoding and separator.
+
+Every cell stays text, so student numbers keep their leading zeros.
+"""
+
+from __future__ import annotations
+
+import csv
+import io
+import re
+from collections import Counter
+from collections.abc import Iterable, Iterator, Sequence
+from contextlib import suppress
+from dataclasses import dataclass
+from itertools import islice
+
+from redislab.sheets.roster.headings import is_known, word
+
+FILE_BYTES_MAX = 10_000_000
+ROWS_MAX = 20_000
+CELLS_MAX = 1_000_000
+_SAMPLE_CHARACTERS = 200_000
+_END = "\x03"
+
+
+class ClassListError(ValueError):
+    """The class list cannot be used; the message names the row and the cause."""
+
+
+@dataclass(frozen=True)
+class Row:
+    """A row that is not empty: its line in the file, from 1, and its cells."""
+
+    line: int
+    cells: tuple[str, ...]
+
+    def cell(self, column: int) -> str:
+        """The text in a column; "" beyond the end of the row."""
+        return self.cells[column] if column < len(self.cells) else ""
+
+    def __str__(self) -> str:
+        return " | ".join(self.cells).rstrip(" |")[:80]
+
+
+def collect(lines: Iterable[tuple[int, Sequence[str]]]) -> list[Row]:
+    """Clean the cells of numbered lines, drop empty lines, and enforce the size limits."""
+    rows = []
+    count = 0
+    for line, raw in lines:
+        count += len(raw) or 1
+        if count > CELLS_MAX:
+            raise ClassListError(f"it has more than {CELLS_MAX:,} cells, the limit of a class list")
+        cells = tuple(map(_clean, raw)) if any(raw) else ()
+        if any(cells):
+            rows.append(Row(line, cells))
+        if len(rows) > ROWS_MAX:
+            raise ClassListError(f"it has more than {ROWS_MAX:,} rows, the limit of a class list")
+    return rows
+
+
+def text_rows(text: str) -> list[Row]:
+    """Split delimited text into rows."""
+    return collect(_lines(text.replace("\0", "")))
+
+
+def separator_in(text: str) -> str:
+    """The separator that the text declares, else the one that gives headings or even rows."""
+    declared = _declaration(text)
+    if declared:
+        return declared[1]
+
+    def fit(mark: str) -> tuple[int, int, int]:
+        rows: list[list[str]] = []
+        with suppress(csv.Error):
+            sample = io.StringIO(text[:_SAMPLE_CHARACTERS], newline="")
+            reader = csv.reader(sample, delimiter=mark, skipinitialspace=True)
+            rows.extend(row for row in islice(filter(None, reader), 50) if len(row) > 1)
+        if not rows:
+            return 0, 0, 0
+        width, count = Counter(map(len, rows)).most_common(1)[0]
+        return max(sum(map(is_known, row[:50])) for row in rows), count, width
+
+    return max(",;\t|", key=fit)
+
+
+def decode(data: bytes) -> str:
+    """Decode a file with the first encoding that makes sense of all of it."""
+    if data.startswith((b"\xff\xfe", b"\xfe\xff")):
+        return data.decode("utf-16", "replace")
+    if data[1:2] == b"\0" or data[:1] == b"\0":
+        return data.decode("utf-16-le" if data[1:2] == b"\0" else "utf-16-be", "replace")
+    with suppress(UnicodeDecodeError):
+        return data.decode("utf-8-sig")
+    # The right one makes words of the headings; without any, Western Europe is the best guess.
+    for encoding in ("gb18030", "big5", "shift_jis", "euc_kr", "cp1251"):
+        with suppress(UnicodeDecodeError):
+            text = data.decode(encoding)
+            cells = re.split(r'[,;\t|\r\n"]', text[:2000])
+            if any(is_known(cell) and not re.search("[a-z]", word(cell)) for cell in cells):
+                return text
+    return data.decode("cp1252", "replace")
+
+
+def _declaration(text: str) -> re.Match[str] | None:
+    """The first line with which a file can tell Excel its separator."""
+    return re.match(r'"?sep=([^"\r\n])"?[ \t]*(?:\r\n?|\n|$)', text)
+
+
+def _lines(text: str) -> Iterator[tuple[int, list[str]]]:
+    declared = _declaration(text)
+    first = 2 if declared else 1
+    # An unclosed quote swallows the students below it. Then it also swallows this end mark.
+    body = text[declared.end() if declared else 0 :].replace(_END, "") + "\n" + _END
+    separator = separator_in(text)
+    reader = csv.reader(
+        io.StringIO(body, newline=""), delimiter=separator, skipinitialspace=separator != " "
+    )
+    line = first
+    try:
+        for cells in reader:
+            if cells == [_END]:
+                return
+            if cells and cells[-1].endswith(_END):
+                raise ClassListError(f"row {line} opens a quotation mark and never closes it")
+            yield line, cells
+            line = first + reader.line_num
+    except csv.Error as failure:
+        raise ClassListError(f"row {line}: {failure}") from failure
+
+
+def _clean(cell: str) -> str:
+    """Remove extra spaces, and the guards that keep a spreadsheet from calculating with a cell."""
+    text = " ".join(cell.replace("\ufeff", "").split())
+    guarded = re.fullmatch(r'="(.*)"', text)
+    return guarded[1] if guarded else text.removeprefix("'")
