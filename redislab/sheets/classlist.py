@@ -285,6 +285,7 @@ def _aliases(row: Row, layout: Layout) -> tuple[str, ...]:
     values = [_value(row, at) for at in layout.identifiers]
     if layout.format is Format.MOODLE_WORKSHEET:
         values[0] = participant_number(values[0])
+    values += [each[:-2] for each in values if re.fullmatch(r"\d+\.0", each)]  # saved as floats
     usable = (each for each in values if word(each) and not _SPREADSHEET_ERROR.fullmatch(each))
     return tuple(dict.fromkeys(usable))
 

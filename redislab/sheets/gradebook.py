@@ -182,7 +182,7 @@ def _canvas(draft: _Draft) -> bytes:
     layout = draft.layout
     # Canvas recognizes its student columns by position, up to and including Section.
     identity = range(layout.under(words("section"))[0] + 1)
-    points_row = next(filter(is_points_row, layout.rows), None)
+    points_row = next((row for row in layout.rows if is_points_row(row, layout.headings)), None)
     maximum = None
     if draft.column is None:
         maximum = draft.possible

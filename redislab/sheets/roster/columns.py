@@ -212,7 +212,7 @@ def _counts_rows(layout: Layout, column: int) -> bool:
     values = layout.values(column)
     if set(values) == {UNCALCULATED}:  # such as =ROW()-1
         return heading in known.COUNTERS
-    numbers = [int(each.rstrip(".")) for each in values if re.fullmatch(r"\d{1,5}\.?", each)]
+    numbers = [int(float(each)) for each in values if re.fullmatch(r"\d{1,5}(\.0?)?", each)]
     if not numbers or 2 * len(numbers) < len(values):
         return False
     if heading in known.ROW_NUMBERS:

@@ -146,8 +146,10 @@ def _is_student(rows: Sequence[Sequence[str]], at: int) -> bool:
     cells = rows[at]
     if not _has_digit(cells):
         return False
-    if at + 1 == len(rows) or any(re.fullmatch(r"\S+@\S+", cell) for cell in cells):
+    if any(re.fullmatch(r"\S+@\S+", cell) for cell in cells):
         return True
+    if at + 1 == len(rows):
+        return any(re.fullmatch(r"[A-Za-z]{0,3}\d+", cell) for cell in cells)
     for other in (*rows[max(at - 1, 0) : at], rows[at + 1]):
         for cell, beside in zip(cells, other, strict=False):
             is_id = len(cell) >= 4 and re.fullmatch(r"[A-Za-z]{0,3}\d+", cell)

@@ -73,14 +73,20 @@ def export_time_column(headings: Sequence[str], rows: Sequence[Row]) -> int | No
     return last if alike and all(re.fullmatch(r"[12]\d{9}", each) for each in times) else None
 
 
-def is_points_row(row: Row) -> bool:
+def is_points_row(row: Row, headings: Sequence[str]) -> bool:
     """Whether this is the row in which Canvas gives each assignment's maximum."""
-    return word(row.cell(0)) == "pointspossible"
+    untranslated = any(
+        word(cell) == "pointspossible" for cell in row.cells if "ossible" in cell.lower()
+    )
+    # In any language it is the one row with a label and numbers, but no ID, login or section.
+    has_numbers = any(re.fullmatch(r"\d+[.,]\d\d", cell) for cell in row.cells[3:])
+    is_canvas = [word(each) for each in headings[:2]] == ["student", "id"]
+    return untranslated or (is_canvas and row.line <= 3 and has_numbers and not any(row.cells[1:3]))
 
 
 def added_by_platform(row: Row, headings: Sequence[str]) -> str:
     """What a row is if the platform added it to the class; "" otherwise."""
-    if is_points_row(row):
+    if is_points_row(row, headings):
         return "Canvas's Points Possible row"
     if all(re.fullmatch(r"|Muted|(Manual|Automatic) Posting.*", cell) for cell in row.cells):
         return "Canvas's posting policy row"
