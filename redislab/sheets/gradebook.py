@@ -104,7 +104,7 @@ class _Draft:
             return
         self.notes.append(f'Added the column "{item}", because the class list has none for it.')
         self.notes.extend(
-            f'If "{heading}" is this sheet, choose it as the gradebook column (number {at + 1}).'
+            f'If "{heading}" is this sheet, pass --gradebook-column {at + 1}.'
             for at, heading in enumerate(self.layout.headings)
             if _tokens(item) in _tokens(heading)
         )
@@ -314,7 +314,7 @@ def _grade_column(layout: Layout, item: str, choice: str | None) -> int | None:
     if layout.format is Format.MOODLE_WORKSHEET and not choice:
         found = layout.under(_GRADE)[:1]
         if not found:
-            raise ClassListError("cannot find the worksheet's Grade column: choose it by number")
+            raise ClassListError("cannot find the worksheet's Grade column: use --gradebook-column")
         return found[0]
     by_name = not (choice or "").strip().isdecimal() and choice not in layout.headings
     wanted = _tokens(choice or item)
@@ -325,7 +325,7 @@ def _grade_column(layout: Layout, item: str, choice: str | None) -> int | None:
     ]
     if len(found) > 1:
         listed = " and ".join(map(layout.label, found))
-        raise ClassListError(f'{listed} could each be "{choice or item}": choose one by number')
+        raise ClassListError(f'{listed} could each be "{choice or item}": use --gradebook-column')
     if found or not choice:
         return found[0] if found else None
     column = layout.find(choice)
