@@ -1,27 +1,34 @@
 """The process that runs one handed-in notebook, with limits; `sandbox.py` starts it.
 
-It runs the cells from top to bottom, tells which one it is at, and hands back what the names of the
-questions stand for in the end. It is given no right answers, so a notebook that changes whatever
-it can reach here changes none of its points.
+It runs the cells from top to bottom, and reports each statement that it starts, each error, and
+each value that an answer's variable takes. It is not given the right answers, so nothing that a
+notebook changes here can change how it is judged.
 
-The limits stop accidents and curious students. They are no wall against somebody who is determined
-to break out of Python: grade such notebooks in a container.
+The limits stop accidents and curious students. They do not stop somebody who is determined to break
+out of Python: grade such notebooks in a container.
 """
 
 from __future__ import annotations
 
-import builtins
+import ast
+import gc
 import io
 import os
+import random
 import signal
 import sys
-from collections.abc import Callable, Iterator
+import time
+from collections.abc import Iterator
 from contextlib import contextmanager, suppress
 from pathlib import Path
+from types import FunctionType
 from typing import Any
 
 from redislab.sheets import sheet as sheets
-from redislab.sheets.wires import StandIn, Wire, WireError, unpacked, worded
+from redislab.sheets.cellcode import Statement, binds, code_in_prose, is_leftover, parse
+from redislab.sheets.forms import TEXT_MAX
+from redislab.sheets.interpreter import Interpreter, Unavailable, UnavailableError
+from redislab.sheets.messages import ENDLESS, EnoughError, Message, Wire, WireError, worded
 
 # What reaches other machines and other programs.
 _CLOSED = frozenset(
@@ -58,34 +65,40 @@ _CHANGES = frozenset(
     ]
 )
 
-
 IDLE_TIMES = 4
-"""How many times as long as it may work a cell may take."""
+"""A cell may spend so many times its CPU limit on waiting."""
+
+_GRACE_SECONDS = 1.0
+_CODE_MAX = 6000
 
 
-class OutOfTimeError(BaseException):
-    """A cell takes too long. No `except Exception` of a student keeps it."""
+class _RefusedError(PermissionError):
+    """The notebook tried something that works in Jupyter, but is not allowed here."""
 
 
 def main() -> None:
-    """Run what the grader asks for, until it has heard enough."""
+    """Carry out the grader's orders until it closes the connection."""
     wire = _take_the_line()
     order = wire.receive()
     _limit(order["memory_bytes"], order["cpu_seconds"])
-    run = _runner()
     _guard([Path(each) for each in order["private"]])
-    problems = _run_cells(wire, run, order)
-    names = run("")
-    answers: dict[str, Any] = {}
-    for name in order["names"]:
-        answers[name] = _plain(names.get(name), name) if name in names else {"missing": True}
-    wire.send(answers=answers, problems=problems)
+    gc.set_threshold(20_000)  # imports and labs create many objects that stay
+    random.seed(0)  # grading twice gives the same grade
+    sheets.IS_GRADING = True
+    notebook = _Notebook(wire, order)
+    notebook.run()
+    wire.send(done=True)
     while True:
-        _call(wire, names, wire.receive(), order["cell_seconds"])
+        request = wire.receive()
+        if "recover" in request:
+            notebook.recover(set(request["recover"]))
+            wire.send(done=True)
+        else:
+            wire.send(result=notebook.call(request))
 
 
 def _take_the_line() -> Wire:
-    """Standard input and output are the line to the grader; the notebook gets others."""
+    """Keep standard input and output for the grader, and give the notebook dummies."""
     reader, writer = os.fdopen(os.dup(0), "rb"), os.fdopen(os.dup(1), "wb")
     nothing = os.open(os.devnull, os.O_RDWR)
     for number in (0, 1, 2):
@@ -95,26 +108,28 @@ def _take_the_line() -> Wire:
 
 
 class _Quiet(io.StringIO):
-    """Takes what is printed, and keeps none of it."""
+    """Discards what is printed."""
 
     def write(self, text: str) -> int:
         return len(text)
 
 
 def _limit(memory_bytes: int, cpu_seconds: int) -> None:
-    """Set the limits of the process, where the system has such."""
+    """Set the limits of the process, where the system supports them."""
     if sys.platform == "win32":
         return
     import resource
 
     for what, most in (
         (resource.RLIMIT_AS, memory_bytes),
-        (resource.RLIMIT_CPU, cpu_seconds),
         (resource.RLIMIT_FSIZE, 50_000_000),
         (resource.RLIMIT_CORE, 0),
     ):
         with suppress(OSError, ValueError):  # macOS knows some of them by name only
             resource.setrlimit(what, (most, most))
+    with suppress(OSError, ValueError):
+        # The soft limit comes first, and its signal tells the grader why the process ended.
+        resource.setrlimit(resource.RLIMIT_CPU, (cpu_seconds, cpu_seconds + 2))
 
 
 def _guard(private: list[Path]) -> None:
@@ -130,150 +145,273 @@ def _guard(private: list[Path]) -> None:
 
     def hook(event: str, arguments: tuple[Any, ...]) -> None:
         if event in _CLOSED:
-            raise PermissionError(f"{event} is not allowed while a sheet is graded")
+            raise _RefusedError(f"{event} is not allowed while a sheet is graded")
         if event == "open" and arguments[0] is not None:
             path, mode, flags = arguments
             writes = bool((flags or 0) & (os.O_WRONLY | os.O_RDWR | os.O_CREAT))
             writes |= isinstance(mode, str) and any(letter in mode for letter in "wax+")
             own = isinstance(path, int) or is_in(path, [here]) or path == os.devnull
             if is_in(path, closed) or (writes and not own):
-                raise PermissionError(f"{path} is not for the notebook")
+                raise _RefusedError(f"a notebook may not open {path} while it is graded")
         elif event in _CHANGES and not is_in(arguments[0], [here]):
-            raise PermissionError(f"{event} is not allowed while a sheet is graded")
+            raise _RefusedError(f"{event} is not allowed while a sheet is graded")
 
     sys.addaudithook(hook)
 
 
-def _runner() -> Callable[[str], dict[str, Any]]:
-    """What runs the text of a cell and returns all names: IPython, or Python where it is missing.
+class _Notebook:
+    """Runs the cells. Code cells come first in the numbering, then Markdown and raw cells."""
 
-    What it raises, the cell has raised.
-    """
-    try:
-        from IPython.core.history import HistoryManager
-        from IPython.core.interactiveshell import InteractiveShell
-    except ImportError:
-        names: dict[str, Any] = {"__name__": "__main__", "__builtins__": builtins}
+    def __init__(self, wire: Wire, order: Message) -> None:
+        self._wire = wire
+        self._seconds = order["cell_seconds"]
+        self._questions: list[str] = order["names"]
+        self._skip = {tuple(each) for each in order["skip"]}
+        self._starters = {
+            name: {ast.dump(each.node) for each in parse(text).statements}
+            for name, text in order["starters"].items()
+        }
+        self._code_cells = len(order["cells"])
+        self._texts = [*order["cells"], *map(code_in_prose, order["prose"])]
+        self._cells = []
+        for cell, text in enumerate(self._texts):
+            wire.send(at=[cell, -1])
+            self._cells.append(parse("" if (cell, -1) in self._skip else text))
+        self._python = Interpreter(each.node for cell in self._cells for each in cell.statements)
+        self._unreached = dict.fromkeys(range(len(self._cells)), 0)  # first statement, by cell
+        self._last: dict[str, Any] = {}
+        self._sources: dict[int, tuple[Any, str]] = {}  # of functions and classes, by their id
+        self._reused: dict[str, list[str]] = {}
+        # By question and position: the function, and the globals at the end of its cell.
+        self._functions: dict[str, tuple[Any, dict[str, Any]]] = {}
 
-        def plain(text: str) -> dict[str, Any]:
-            exec(compile(text, "<cell>", "exec"), names)  # noqa: S102 - this is what it is for
-            return names
+    def run(self) -> None:
+        """Run the code cells as "Run All" would, if it continued after a cell that fails."""
+        failures = [self._run_cell(cell) for cell in range(self._code_cells)]
+        # In a notebook whose cells were moved, a name may be defined after its use.
+        for cell, failure in enumerate(failures):
+            if failure is NameError:
+                self._run_cell(cell)
 
-        return plain
-    told: Any = HistoryManager
-    told.enabled = False
-    make: Any = InteractiveShell.instance
-    shell = make()
-    shell.showtraceback = lambda *_, **__: None
+    def recover(self, missing: set[str]) -> None:
+        """Run what `run` did not reach, where that could answer one of these questions."""
+        for cell, first in self._unreached.items():
+            statements = list(enumerate(self._cells[cell].statements))[first:]
+            if any(binds(each.node) & missing for _, each in statements):
+                with _at_most(self._seconds):
+                    for index, statement in statements:
+                        if (cell, index) not in self._skip:
+                            self._run_statement(cell, index, statement)
 
-    def run(text: str) -> dict[str, Any]:
-        result = shell.run_cell(text, silent=True)
-        failure = result.error_before_exec or result.error_in_exec
-        if failure is not None:
-            raise failure
-        found: dict[str, Any] = shell.user_ns
-        return found
+    def call(self, request: Message) -> str | None:
+        """Call a function of the notebook; return what went wrong, if anything."""
+        from redislab.sheets.standins import call
 
-    return run
+        def send(message: Message) -> Message:
+            self._wire.send(**message)
+            return self._wire.receive()
 
-
-def _run_cells(
-    wire: Wire, run: Callable[[str], dict[str, Any]], order: dict[str, Any]
-) -> dict[str, str]:
-    """Run the cells; returns what went wrong in some of them, by their numbers."""
-    sheets.IS_GRADING = True
-    problems: dict[str, str] = {}
-    again: list[int] = []
-
-    def try_cell(number: int) -> None:
-        wire.send(cell=number)
-        problems.pop(str(number), None)
+        if request["call"] not in self._functions:
+            return "it was not defined when the notebook was run a second time"
+        function, before = self._functions[request["call"]]
+        names = self._python.names
+        # Only the first call looks, because a function may change its own globals.
+        if request["call"] not in self._reused:
+            self._reused[request["call"]] = self._overwritten(function, before)
+        reused = self._reused[request["call"]]
+        self._wire.send(overwritten=reused)
+        if request["restore"]:
+            names |= {name: before[name] for name in reused}
         try:
-            with _at_most(order["cell_seconds"]):
-                run(order["cells"][number])
-        except NameError as failure:
-            again.append(number)
-            problems[str(number)] = worded(failure)
-        except OutOfTimeError:
-            problems[str(number)] = f"stopped: it took more than {order['cell_seconds']:g} seconds"
-        except BaseException as failure:  # SystemExit, too
-            problems[str(number)] = worded(failure)
+            with _at_most(self._seconds, may_idle=True):
+                return call(function, request["order"], send)
+        except (EnoughError, KeyboardInterrupt) as failure:
+            return worded(failure)
 
-    wanted = [number for number in range(len(order["cells"])) if number not in order["skip"]]
-    for number in wanted:
-        try_cell(number)
-    # In a notebook whose cells were moved, a name may come after its use.
-    for number in again[:]:  # those that fail again come into the list once more
-        try_cell(number)
-    return problems
+    def _run_cell(self, cell: int) -> type[BaseException] | None:
+        """Run a cell up to its first error, and return the class of that error."""
+        parsed = self._cells[cell]
+        self._wire.send(problem=parsed.error, cell=cell)
+        if parsed.error:
+            return SyntaxError
+        first: BaseException | None = None
+        with _at_most(self._seconds):
+            for index, statement in enumerate(parsed.statements):
+                self._unreached[cell] = index + 1
+                if (cell, index) in self._skip:
+                    return EnoughError
+                failure = self._run_statement(cell, index, statement)
+                if failure is not None and first is None:
+                    first, ours = failure, _is_ours(failure)
+                    self._wire.send(problem=_described(failure), cell=cell, ours=ours)
+                # In the student's Jupyter, the cell did not stop at what only fails here.
+                if isinstance(failure, EnoughError) or (first is not None and not _is_ours(first)):
+                    break
+        if first is None:
+            self._remember_globals(cell)
+            return None
+        return NameError if isinstance(first, NameError) else type(first)
+
+    def _run_statement(self, cell: int, index: int, statement: Statement) -> BaseException | None:
+        self._wire.send(at=[cell, index])
+        failure = None
+        try:
+            self._python.run(statement.node)
+        except BaseException as raised:  # SystemExit, too
+            failure = raised
+        if isinstance(failure, EnoughError):
+            self._wire.send(stopped=str(failure))
+        names, bound = self._python.names, binds(statement.node)
+        if isinstance(statement.node, ast.FunctionDef | ast.ClassDef) and failure is None:
+            defined = names.get(statement.node.name)
+            self._sources[id(defined)] = defined, statement.text
+        for name in self._questions:
+            value = names.get(name)
+            plain = _plain(value)
+            state = id(value) if "function" in plain else plain
+            is_new = self._last.get(name, {"value": None}) != state
+            if name not in names or not (is_new or (name in bound and failure is None)):
+                continue
+            self._last[name] = state
+            if "function" in plain:
+                key = f"{name} {cell} {index}"
+                self._functions[key] = value, dict(names)
+                plain = {"function": key, "code": self._code(value, cell, statement)}
+            self._wire.send(
+                name=name,
+                cell=cell,
+                starter=ast.dump(statement.node) in self._starters.get(name, ()),
+                leftover=failure is None and is_leftover(statement.node, name),
+                **plain,
+            )
+        return failure
+
+    def _remember_globals(self, cell: int) -> None:
+        """Note the helpers that a function's cell defines after the function itself."""
+        for key, (_, before) in self._functions.items():
+            if key.split()[1] == str(cell):
+                before.update(self._python.names)
+
+    def _used(self, function: Any) -> list[str]:
+        """Return the global names that a function and the notebook's helpers behind it use."""
+        from redislab.sheets.standins import names_used
+
+        names, pending = self._python.names, [function]
+        found: dict[str, None] = {}
+        for each in pending:
+            if isinstance(each, FunctionType) and each.__globals__ is names:
+                new = [name for name in names_used(each.__code__) if name not in found]
+                found |= dict.fromkeys(new)
+                pending += [names.get(name) for name in new]
+        return list(found)
+
+    def _overwritten(self, function: Any, before: dict[str, Any]) -> list[str]:
+        """Return the globals of a function that were later reused for another kind of thing."""
+
+        def kind(value: Any) -> str:
+            if isinstance(value, int | float):
+                return "number"
+            return "function" if callable(value) else type(value).__name__
+
+        now = self._python.names
+        return [
+            name
+            for name in self._used(function)
+            if before.get(name) is not None and kind(before[name]) != kind(now.get(name))
+        ]
+
+    def _code(self, function: Any, cell: int, statement: Statement) -> str:
+        """Return the source to show for a function: its cell, after its helpers from others."""
+        own = self._texts[cell] if len(self._texts[cell]) <= _CODE_MAX else statement.text
+        used = [function, *map(self._python.names.get, self._used(function))]
+        helpers = [self._sources[id(each)][1] for each in used if id(each) in self._sources]
+        parts = [text for text in dict.fromkeys(helpers) if text not in own]
+        return "\n\n\n".join([*parts, own.strip("\n")])[: 2 * _CODE_MAX]
+
+
+def _is_ours(failure: BaseException | None) -> bool:
+    """Whether an error comes from the grader's environment, and not from a student's mistake."""
+    for _ in range(10):  # libraries wrap errors
+        if isinstance(failure, _RefusedError | UnavailableError | ImportError | FileNotFoundError):
+            return True
+        failure = failure and (failure.__cause__ or failure.__context__)
+    return False
+
+
+def _described(failure: BaseException) -> str:
+    return (
+        str(failure) if isinstance(failure, _RefusedError | UnavailableError) else worded(failure)
+    )
 
 
 @contextmanager
-def _at_most(seconds: float) -> Iterator[None]:
-    """Raise OutOfTimeError in here after so much work, or several times as long without any.
+def _at_most(seconds: float, *, may_idle: bool = False) -> Iterator[None]:
+    """Raise EnoughError in this block after so much CPU time, or several times as much waiting.
 
-    Work is what counts, because a busy machine makes everything take longer. What catches the
-    error, the grader sees to.
+    Time in which the process is ready to run does not count, so a busy machine changes nothing. If
+    the error is caught, or cannot be raised inside C code, SIGPROF ends the process soon after.
+
+    Args:
+        seconds: of CPU time.
+        may_idle: whether waiting is free, because the block waits for the grader.
     """
-    if not hasattr(signal, "setitimer"):
+    if sys.platform == "win32":
         yield
         return
+    import resource
 
-    def ring(*_: Any) -> None:
-        raise OutOfTimeError
+    def usage() -> tuple[int, float]:
+        return resource.getrusage(resource.RUSAGE_SELF).ru_nvcsw, time.process_time()
 
-    timers = (
-        (signal.SIGVTALRM, signal.ITIMER_VIRTUAL, seconds),
-        (signal.SIGALRM, signal.ITIMER_REAL, seconds * IDLE_TIMES),
-    )
-    for number, timer, span in timers:
-        signal.signal(number, ring)
-        signal.setitimer(timer, span)
+    idle, before = 0, usage()
+
+    def out_of_time(*_: Any) -> None:
+        raise EnoughError(f"{ENDLESS} after more than {seconds:g} seconds of computing")
+
+    def tick(*_: Any) -> None:
+        nonlocal idle, before
+        now = usage()
+        # Only a process that blocks gives up the CPU voluntarily.
+        idle += now[0] > before[0] and now[1] - before[1] < 0.5
+        before = now
+        if idle > seconds * IDLE_TIMES:
+            raise EnoughError(f"{ENDLESS} after waiting for {seconds * IDLE_TIMES:g} seconds")
+
+    signal.signal(signal.SIGVTALRM, out_of_time)
+    signal.signal(signal.SIGALRM, tick)
+    signal.setitimer(signal.ITIMER_VIRTUAL, seconds)
+    signal.setitimer(signal.ITIMER_PROF, seconds * 1.1 + _GRACE_SECONDS)
+    signal.setitimer(signal.ITIMER_REAL, 0 if may_idle else 1, 1)
     try:
         yield
     finally:
-        for _, timer, _ in timers:
+        for timer in (signal.ITIMER_VIRTUAL, signal.ITIMER_PROF, signal.ITIMER_REAL):
             signal.setitimer(timer, 0)
 
 
-def _plain(value: Any, name: str) -> Any:
-    """An answer as it can be sent: plain data, the name of a function, or what it is instead."""
-    if value is None or isinstance(value, bool | int | str):
-        return {"value": value}
+def _plain(value: Any) -> Message:
+    """Describe a value: as plain data, as a function, or by its type."""
+    if isinstance(value, Unavailable):
+        return {"unavailable": value._what}
     if isinstance(value, bytes):
-        return {"value": value.decode("utf-8", "replace")}
+        value = value.decode("utf-8", "replace")
+    if isinstance(value, str):
+        return {"value": value[: TEXT_MAX + 1].encode("utf-8", "replace").decode()}
+    if value is None or (isinstance(value, int) and value.bit_length() < 1000):
+        return {"value": value}
     if isinstance(value, list | tuple) and all(type(each) in {int, float, str} for each in value):
-        return {"value": list(value)}
+        with suppress(ValueError):  # an int with too many digits
+            if len(value) <= 1000 and len(repr(value)) <= TEXT_MAX:
+                return {"value": list(value)}
     if callable(value):
-        return {"function": name}
+        return {"function": True}
     try:
-        return {"value": float(value)}  # also a number of numpy
-    except (TypeError, ValueError, OverflowError):
+        number = float(value)  # also a number of numpy
+    except Exception:
         return {"strange": type(value).__name__}
-
-
-def _call(wire: Wire, names: dict[str, Any], asked: dict[str, Any], seconds: float) -> None:
-    """Run a function of the notebook with stand-ins for what it works on."""
-    import time
-
-    def stand_in(number: int) -> StandIn:
-        return StandIn(wire, number)
-
-    arguments = [unpacked(each, stand_in) for each in asked["arguments"]]
-    time.sleep = stand_in(0)  # the lab's time, and not ours
-    try:
-        with _at_most(seconds):
-            names[asked["call"]](*arguments)
-    except WireError:
-        raise
-    except OutOfTimeError:
-        wire.send(raised=f"stopped: it took more than {seconds:g} seconds")
-    except BaseException as failure:
-        wire.send(raised=worded(failure))
-    else:
-        wire.send(returned=True)
+    return {"value": number}
 
 
 if __name__ == "__main__":
-    with suppress(WireError):  # the grader has heard enough
+    with suppress(WireError):  # the grader has closed the connection
         main()

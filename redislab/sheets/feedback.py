@@ -3,21 +3,37 @@
 from __future__ import annotations
 
 import html
+import re
 
 from redislab.sheets.catalog import entry
 from redislab.sheets.notebooks import headings
 from redislab.sheets.records import Grade, Mark
 
 _STYLE = """
-body { font: 1rem/1.5 system-ui, sans-serif; max-width: 46rem; margin: 2rem auto; padding: 0 1rem }
-section { border-top: 1px solid #ccc; padding: .5rem 0 }
-pre { background: #f4f4f4; padding: .5rem; white-space: pre-wrap; overflow-wrap: anywhere }
-.full { color: #2e7d32 } .some { color: #9a6200 } .none { color: #b3261e }
+:root { color-scheme: light dark; --page: #fff; --text: #1f2328; --line: #d0d7de; --code: #f3f5f7;
+  --full: #1a7232; --some: #8a5700; --none: #b3261e }
+@media screen and (prefers-color-scheme: dark) {
+  :root { --page: #15181c; --text: #e4e7eb; --line: #3a4149; --code: #22272e;
+    --full: #6fd287; --some: #eab552; --none: #ff9188 }
+}
+body { font: 1rem/1.5 system-ui, sans-serif; max-width: 46rem; margin: 2rem auto; padding: 0 1rem;
+  background: var(--page); color: var(--text); overflow-wrap: break-word }
+h1 { font-size: 1.6rem; line-height: 1.2 } h2 { font-size: 1.15rem; margin: 0 }
+h3 { font-size: .9rem; margin: 1rem 0 .25rem }
+section { border-top: 1px solid var(--line); padding: 1rem 0 .5rem }
+header { display: flex; flex-wrap: wrap; gap: 0 1rem; justify-content: space-between;
+  align-items: baseline }
+pre { background: var(--code); margin: 0; padding: .6rem .75rem; border-radius: 6px;
+  font-size: .85rem; white-space: pre-wrap }
+pre.lines { white-space: pre; overflow-x: auto }
+ul { padding-left: 1.25rem }
+.full { color: var(--full) } .some { color: var(--some) } .none { color: var(--none) }
+@media print { pre.lines { white-space: pre-wrap } section { break-inside: avoid } }
 """
 
 
 def page(grade: Grade) -> str:
-    """The feedback for a student, as a page that needs nothing else."""
+    """Render the feedback for a student as a self-contained HTML page."""
     sheet = entry(grade.sheet)
     titles = headings(sheet)
     who = html.escape(grade.student.name or grade.student.id)
@@ -25,31 +41,42 @@ def page(grade: Grade) -> str:
     parts = [
         f'<!doctype html><html lang="en"><meta charset="utf-8"><title>{title}, {who}</title>',
         '<meta name="viewport" content="width=device-width, initial-scale=1">',
-        f"<style>{_STYLE}</style><h1>{title}</h1>",
+        f"<style>{_STYLE}</style><main><h1>{title}</h1>",
         f"<p>{who}: <b>{grade.points:g} of {grade.possible} points</b></p>",
     ]
     if not grade.marks:
-        parts.append("<p>Nothing was handed in that could be graded.</p>")
-    parts += [_section(mark, titles.get(mark.question, mark.question)) for mark in grade.marks]
+        parts.append("<p>We received nothing that could be graded.</p>")
     if grade.notes:
         notes = "".join(f"<li>{html.escape(note)}</li>" for note in grade.notes)
-        parts.append(f"<section><h2>About your notebook</h2><ul>{notes}</ul></section>")
-    return "\n".join(parts) + "\n"
+        parts.append(f"<section><h2>Notes on your notebook</h2><ul>{notes}</ul></section>")
+    for number, mark in enumerate(grade.marks, 1):
+        # The numbers in the headings are those of the newest edition.
+        heading = re.sub(r"^\d+\. ", "", titles.get(mark.question, mark.question))
+        parts.append(_section(mark, f"{number}. {heading}"))
+    # A notebook can hold half of a surrogate pair, which no file can be written with.
+    return ("\n".join(parts) + "\n</main>\n").encode("utf-8", "replace").decode()
 
 
 def _section(mark: Mark, title: str) -> str:
-    kind = "full" if mark.points == mark.possible else "some" if mark.points else "none"
+    kind = "full" if mark.points >= mark.possible else "some" if mark.points else "none"
     lines = [
-        f"<section><h2>{html.escape(title)}</h2>",
-        f'<p class="{kind}">{mark.points:g} of {mark.possible} points.</p>',
+        f"<section><header><h2>{html.escape(title)}</h2>",
+        f'<b class="{kind}">{mark.points:g} of {mark.possible} points</b></header>',
+        _paragraph(mark.words),
     ]
     if mark.answer:
-        lines.append(f"<p>You answered:</p><pre>{html.escape(mark.answer.strip())}</pre>")
-    lines.append(f"<p>{html.escape(mark.words)}</p>")
-    if kind != "full":
-        lines.append(
-            "<details><summary>A right answer</summary>"
-            f"<pre>{html.escape(mark.right.strip())}</pre>"
-            f"<p>{html.escape(mark.why)}</p></details>"
-        )
+        lines.append(f"<h3>Your answer</h3>{_block(mark.answer)}")
+    if kind != "full" and mark.right:
+        lines.append(f"<h3>A correct solution</h3>{_block(mark.right)}{_paragraph(mark.why)}")
     return "\n".join([*lines, "</section>"])
+
+
+def _paragraph(text: str) -> str:
+    return "<p>" + re.sub(r"`([^`]+)`", r"<code>\1</code>", html.escape(text)) + "</p>"
+
+
+def _block(text: str) -> str:
+    text = text.strip("\n").rstrip()
+    # Wrapping would hide the indentation of code, so it scrolls, also from the keyboard.
+    attributes = ' class="lines" tabindex="0"' if "\n" in text else ""
+    return f"<pre{attributes}>{html.escape(text)}</pre>"

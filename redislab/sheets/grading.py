@@ -3,137 +3,263 @@
 Every student is judged by their own numbers, which come from the course's key and not from what the
 notebook says. So a sheet that somebody else solved is worth what its answers happen to be worth.
 
-The answers come out of a process of their own (`sandbox.py`), and are judged in this one, which the
-notebook cannot reach.
+The answers come out of a process of their own (`sandbox.py`), `answers.py` picks the one that
+counts, and it is judged in this process, which the notebook cannot reach.
 """
 
 from __future__ import annotations
 
+import gc
+import re
 import signal
+import threading
 from collections.abc import Iterator, Sequence
-from concurrent.futures import Future, ProcessPoolExecutor, as_completed
+from concurrent.futures import ProcessPoolExecutor, as_completed
 from concurrent.futures.process import BrokenProcessPool
 from contextlib import contextmanager
 from multiprocessing import get_context
 from pathlib import Path
 from typing import Any
 
+from redislab.sheets import notebooks
+from redislab.sheets.answers import choose, is_answer, shown
+from redislab.sheets.forms import Program
+from redislab.sheets.handedin import HandedIn
 from redislab.sheets.matching import ID_IN_PATH_MIN, sort_out
-from redislab.sheets.questions import Verdict
+from redislab.sheets.messages import GraderError, worded
+from redislab.sheets.questions import Question, Verdict
 from redislab.sheets.records import Grade, Mark, Pile, Task
-from redislab.sheets.sandbox import Limits, Ran, running
+from redislab.sheets.sandbox import Function, Limits, Sandbox, Strange, running
 from redislab.sheets.sheet import Sheet
-from redislab.sheets.wires import worded
 
 __all__ = ["ID_IN_PATH_MIN", "Grade", "Mark", "Pile", "Task", "grade", "graded", "sort_out"]
 
 JUDGE_SECONDS = 60.0
-"""How long the judging of one answer may take."""
+"""The CPU time that the lab may use to judge one answer."""
+
+NEEDS_REVIEW = "Needs review by the instructor"
+"""How a note starts when the points may be too low through no fault of the student's."""
+
+_PROBLEMS_MAX = 8
+_NOT_GRADED = "This answer could not be graded automatically. Your instructor has to review it."
 
 
 def grade(
     tasks: Sequence[Task], *, jobs: int, limits: Limits, private: Sequence[Path]
 ) -> Iterator[Grade]:
-    """Grade notebooks, several at a time, and return each grade when it is there."""
-    if jobs == 1 or len(tasks) == 1:
+    """Grade notebooks, several at a time, and yield each grade when it is ready."""
+    if jobs == 1 or len(tasks) <= 1:
         yield from (graded(task, limits, private) for task in tasks)
         return
     left = list(tasks)
     while left:
-        # A process that dies takes its pool with it. Then the rest goes on, one by one.
-        several = len(left) == len(tasks)
-        with ProcessPoolExecutor(jobs if several else 1, mp_context=get_context("spawn")) as pool:
-            batch = left if several else left[:1]
-            running: dict[Future[Grade], Task] = {
-                pool.submit(graded, task, limits, private): task for task in batch
-            }
-            for future in as_completed(running):
-                task = running[future]
-                try:
-                    yield future.result()
-                except BrokenProcessPool:
-                    if several:
-                        continue
-                    yield _without(task, "the grader itself died of it: look at it by hand")
-                left.remove(task)
+        unfinished: list[Task] = []
+        yield from _in_pool(left, jobs, limits, private, unfinished)
+        # A process that dies takes its pool with it. The cause is among the tasks that were
+        # running, so each of those gets a pool of its own.
+        suspects, left = unfinished[:jobs], unfinished[jobs:]
+        for task in suspects:
+            died: list[Task] = []
+            yield from _in_pool([task], 1, limits, private, died)
+            if died:
+                yield _ungraded(task, "the grader's process died")
 
 
-def _without(task: Task, note: str) -> Grade:
+def _in_pool(
+    tasks: Sequence[Task],
+    jobs: int,
+    limits: Limits,
+    private: Sequence[Path],
+    unfinished: list[Task],
+) -> Iterator[Grade]:
+    """Yield grades; if the pool breaks, append the remaining tasks to `unfinished` in order."""
+    # Labs create many objects that stay, which the collector would visit again and again.
+    pool = ProcessPoolExecutor(jobs, get_context("spawn"), gc.set_threshold, (20_000,))
+    done = set()
+    try:
+        futures = {pool.submit(graded, task, limits, private): n for n, task in enumerate(tasks)}
+        for future in as_completed(futures):
+            if not isinstance(future.exception(), BrokenProcessPool):
+                done.add(futures[future])
+                yield future.result()
+    except BrokenProcessPool:
+        pass  # it broke while tasks were still being submitted
+    finally:
+        pool.shutdown(cancel_futures=True)
+    unfinished += [task for n, task in enumerate(tasks) if n not in done]
+
+
+def _ungraded(task: Task, reason: str) -> Grade:
     sheet = Sheet(task.work.sheet, edition=task.work.edition)
-    marks = tuple(Mark(each.name, 0, each.points) for each in sheet.questions.values())
-    possible = sum(mark.possible for mark in marks)
-    notes = (*task.notes, note)
-    return Grade(task.student, sheet.entry.name, possible, marks, str(task.work.path), notes)
+    marks = [Mark(q.name, 0, q.points, words=_NOT_GRADED) for q in sheet.questions.values()]
+    return _grade(task, sheet, marks, [f"{NEEDS_REVIEW}: nothing was graded, because {reason}."])
 
 
-def graded(task: Task, limits: Limits, private: Sequence[Path] = ()) -> Grade:
-    """Run one notebook, and judge its answers."""
-    work = task.work
-    sheet = Sheet(work.sheet, student=task.student.id, seed=task.seed, edition=work.edition)
-    with running(work.cells, list(sheet.questions), limits, private) as ran:
-        marks = tuple(_mark(sheet, name, ran) for name in sheet.questions)
-        problems = [
-            f"cell {number + 1}: {text}"
-            for number, text in sorted(ran.problems.items())
-            if "NotImplementedError" not in text and "sheet.check(" not in work.cells[number]
-        ]
+def _grade(task: Task, sheet: Sheet, marks: Sequence[Mark], notes: Sequence[str]) -> Grade:
     return Grade(
         student=task.student,
         sheet=sheet.entry.name,
         possible=sum(mark.possible for mark in marks),
-        marks=marks,
-        file=str(work.path),
-        notes=(*task.notes, *problems[:8]),
+        marks=tuple(marks),
+        file=str(task.work.path),
+        notes=(*task.notes, *notes),
     )
 
 
-def _mark(sheet: Sheet, name: str, ran: Ran) -> Mark:
-    question, answer = sheet.question(name), ran.answers.get(name)
-    if name not in ran.answers:
-        verdict = Verdict(0.0, f"There is no {name} in the notebook.")
-    else:
-        try:
-            with _at_most(JUDGE_SECONDS):
-                verdict = sheet.judge(name, answer)
-        # A lab that an answer has brought down must not take the other answers with it.
-        except Exception as failure:
-            verdict = Verdict(0.0, f"The lab could not run this answer: {worded(failure)}")
-    solved = sheet.solved(name)
+def graded(task: Task, limits: Limits, private: Sequence[Path] = ()) -> Grade:
+    """Run one notebook, and judge its answers.
+
+    If the grader fails, the grade has a note that starts with `NEEDS_REVIEW`.
+    """
+    work = task.work
+    sheet = Sheet(work.sheet, student=task.student.id, seed=task.seed, edition=work.edition)
+    notes: list[str] = []
+    try:
+        with running(work, _starters(sheet), limits, private) as sandbox:
+            missing = [
+                name
+                for name, question in sheet.questions.items()
+                if not any(is_answer(question.form, each) for each in sandbox.values[name])
+            ]
+            if missing:
+                sandbox.recover(missing)
+            marks = [_mark(sheet, each, work, sandbox, notes) for each in sheet.questions.values()]
+            notes += _problem_notes(sheet, work, sandbox, marks)
+    except Exception as failure:
+        return _ungraded(task, f"the grader failed ({worded(failure)})")
+    notes.sort(key=lambda note: not note.startswith(NEEDS_REVIEW))
+    return _grade(task, sheet, marks, notes)
+
+
+def _starters(sheet: Sheet) -> dict[str, str]:
+    """Return the code that each answer cell was handed out with."""
+    found = dict.fromkeys(sheet.questions, "")
+    for cell in notebooks.for_student(sheet.entry, sheet)["cells"]:
+        if (name := notebooks.question_of(cell)) in found:
+            found[name] = notebooks.text_of(cell)
+    return found
+
+
+def _label(sheet: Sheet, name: str) -> str:
+    return f"Question {list(sheet.questions).index(name) + 1} ({name})"
+
+
+def _mark(
+    sheet: Sheet, question: Question, work: HandedIn, sandbox: Sandbox, notes: list[str]
+) -> Mark:
+    """Judge one question, and append what the student or the instructor should know to `notes`."""
+    name, form, label = question.name, question.form, _label(sheet, question.name)
+    chosen = choose(name, form, sandbox.values[name], len(work.cells))
+    answer = chosen.value.answer if chosen.value else None
+    if chosen.value and chosen.value.is_starter and not isinstance(answer, Function):
+        answer = None
+    if chosen.note:
+        notes.append(f"{label}: {chosen.note}")
+    verdict, right, why = Verdict(0.0, _NOT_GRADED), "", ""
+    try:
+        if chosen.value is None:
+            words = chosen.note or f"No answer was found: the notebook never sets `{name}`."
+            verdict = Verdict(0.0, words)
+        else:
+            verdict = _judge(sheet, name, answer)
+        if isinstance(answer, Function) and verdict.share < 1:
+            if answer.overwritten:
+                names, answer.restore = ", ".join(answer.overwritten), True
+                verdict = max(verdict, _judge(sheet, name, answer), key=lambda each: each.share)
+                notes.append(
+                    f"{label}: The function uses {names}, which a later cell reuses for something"
+                    " else. It was graded as if that cell had not run."
+                )
+            if (answer.problem or "").startswith("UnavailableError"):
+                notes.append(f"{NEEDS_REVIEW}: {label}: {str(answer.problem).partition(' ')[2]}.")
+        rival = chosen.rival if verdict.share < 1 else None
+        if rival and _judge(sheet, name, rival.answer).share > verdict.share:
+            notes.append(f"{label}: A value that does not count would have earned more points.")
+        solved = sheet.solved(name)
+        right = str(solved.answer) if isinstance(form, Program) else form.show(solved.answer)
+        why = solved.why
+    # A lab that one answer has brought down must not cost the other answers their points.
+    except Exception as failure:
+        notes.append(f"{NEEDS_REVIEW}: {label}: the grader failed ({worded(failure)}).")
     return Mark(
         question=name,
         points=round(verdict.share * question.points, 2),
         possible=question.points,
-        answer=_shown(question.form.show, answer),
+        answer=shown(form, answer),
         words=verdict.words,
-        right=question.form.show(solved.answer),
-        why=solved.why,
+        right=right,
+        why=why,
     )
 
 
-def _shown(show: Any, answer: Any) -> str:
-    """An answer in words, also one of the wrong form."""
-    if answer is None:
-        return ""
-    try:
-        return str(show(answer))[:2000]
-    except (TypeError, ValueError):
-        return str(answer)[:2000]
+def _judge(sheet: Sheet, name: str, answer: Any) -> Verdict:
+    if isinstance(answer, Strange):
+        wanted = sheet.question(name).form.wanted
+        return Verdict(0.0, f"The answer should be {wanted}, but its type is {answer.kind}.")
+    with _cpu_limit(JUDGE_SECONDS):
+        return sheet.judge(name, answer)
+
+
+def _problem_notes(
+    sheet: Sheet, work: HandedIn, sandbox: Sandbox, marks: Sequence[Mark]
+) -> list[str]:
+    """Describe the cells that failed, by their questions where possible."""
+    lost = {mark.question for mark in marks if mark.points < mark.possible}
+    reviews, notes = [], []
+    after_ours = False
+    for cell, problem in sorted(sandbox.problems.items()):
+        if cell >= len(work.cells) or problem.text.startswith("NotImplementedError"):
+            continue
+        text = work.cells[cell]
+        if all(line.startswith(("#", "sheet.check(", "sheet.grade(")) for line in _lines(text)):
+            continue  # it fails only because the answer's cell did
+        names = [
+            name
+            for name in sheet.questions
+            if name in work.answer_cells[cell : cell + 1]
+            or re.search(rf"^[ \t]*(?:def +{name}\b|{name} *=)", text, re.MULTILINE)
+        ]
+        if len(names) == 1:
+            note = f"{_label(sheet, names[0])}: Its cell failed: {problem.text}"
+        else:
+            first = text.strip().partition("\n")[0][:40]
+            note = f'The cell that starts with "{first}" failed: {problem.text}'
+        # A name may be undefined because the grader could not run an earlier cell.
+        is_ours = problem.is_ours or (after_ours and problem.text.startswith("NameError"))
+        after_ours |= problem.is_ours
+        if is_ours and lost.intersection(names):
+            reviews.append(f"{NEEDS_REVIEW}: {note}")
+        else:
+            notes.append(note)
+    if len(notes) > _PROBLEMS_MAX:
+        notes[_PROBLEMS_MAX:] = [f"More cells failed ({len(notes) - _PROBLEMS_MAX})."]
+    return [*reviews[:_PROBLEMS_MAX], *notes]
+
+
+def _lines(text: str) -> list[str]:
+    return [line.strip() for line in text.splitlines() if line.strip()]
+
+
+class _OutOfTime(SystemExit):
+    """Interrupts a trial. An event loop lets only SystemExit and KeyboardInterrupt through."""
 
 
 @contextmanager
-def _at_most(seconds: float) -> Iterator[None]:
-    """Raise TimeoutError in here after some seconds, where the system can ring."""
-    if not hasattr(signal, "setitimer"):
+def _cpu_limit(seconds: float) -> Iterator[None]:
+    """Raise GraderError when the block has used so much CPU time, where signals allow it."""
+    if not hasattr(signal, "setitimer") or threading.current_thread() != threading.main_thread():
         yield
         return
 
-    def ring(*_: Any) -> None:
-        raise TimeoutError(f"it took more than {seconds:g} seconds")
+    def interrupt(*_: Any) -> None:
+        raise _OutOfTime
 
-    before = signal.signal(signal.SIGALRM, ring)
-    signal.setitimer(signal.ITIMER_REAL, seconds)
+    before = signal.signal(signal.SIGVTALRM, interrupt)
+    signal.setitimer(signal.ITIMER_VIRTUAL, seconds, 1.0)
     try:
         yield
+    except _OutOfTime:
+        raise GraderError(f"the lab needed more than {seconds:g} seconds of CPU time") from None
     finally:
-        signal.setitimer(signal.ITIMER_REAL, 0)
-        signal.signal(signal.SIGALRM, before)
+        signal.setitimer(signal.ITIMER_VIRTUAL, 0)
+        signal.signal(signal.SIGVTALRM, before)

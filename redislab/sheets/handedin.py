@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-from redislab.sheets.notebooks import text_of
+from redislab.sheets.notebooks import question_of, text_of
 
 ENDINGS = (".ipynb", ".py", ".txt", ".json")
 """What is looked at. Some browsers and learning platforms change the ending of a notebook."""
@@ -24,7 +24,7 @@ BYTES_MAX = 50_000_000
 
 
 class UnreadableError(ValueError):
-    """A file is no notebook of a sheet; the message says why."""
+    """A file is not the notebook of a sheet; the message says why."""
 
 
 @dataclass(frozen=True)
@@ -38,6 +38,8 @@ class HandedIn:
         edition: of the sheet; None if the notebook does not say.
         student: whose sheet it says it is.
         seed: where it says that its numbers come from.
+        prose: the texts of its Markdown and raw cells, which may hold an answer by mistake.
+        answer_cells: for each code cell, the question that its metadata name, or "".
     """
 
     path: Path
@@ -46,6 +48,8 @@ class HandedIn:
     edition: int | None
     student: str
     seed: str
+    prose: tuple[str, ...] = ()
+    answer_cells: tuple[str, ...] = ()
 
 
 def files_in(folder: Path) -> Iterator[Path]:
@@ -69,14 +73,18 @@ def read(path: Path) -> HandedIn:
     except OSError as failure:
         raise UnreadableError(f"it cannot be read: {failure.strerror}") from failure
     notebook: Any = None
+    code: list[dict[str, Any]] = []
+    prose: list[str] = []
     if text.lstrip()[:1] == "{":
         notebook = _parsed(text)
-        cells = list(_code_of(notebook))
+        code = [cell for cell in _cells_of(notebook) if cell.get("cell_type") == "code"]
+        cells = [_text(cell) for cell in code]
+        prose = [_prose(cell) for cell in _cells_of(notebook) if cell.get("cell_type") != "code"]
     else:
         cells = re.split(r"^# (?:%%|In\[).*\n", text, flags=re.MULTILINE)
     about = {**_said_in(cells), **_metadata(notebook)}
     if "sheet" not in about:
-        raise UnreadableError("it is no exercise sheet: there is no line with Sheet(...) in it")
+        raise UnreadableError("it is not an exercise sheet: it has no line with Sheet(...)")
     edition = str(about.get("edition", ""))
     return HandedIn(
         path=path,
@@ -85,6 +93,8 @@ def read(path: Path) -> HandedIn:
         edition=int(edition) if edition.isdecimal() else None,
         student=str(about.get("student", "")),
         seed=str(about.get("seed", "")),
+        prose=tuple(filter(None, prose)),
+        answer_cells=tuple(map(_question, code)),
     )
 
 
@@ -110,19 +120,41 @@ def _parsed(text: str) -> dict[str, Any]:
         why = "it ends too early, as after a broken upload" if is_cut else str(failure)
         raise UnreadableError(f"it is a damaged notebook: {why}") from failure
     if not isinstance(notebook, dict):
-        raise UnreadableError("it is no notebook")
+        raise UnreadableError("it is not a notebook")
     return notebook
 
 
-def _code_of(notebook: dict[str, Any]) -> Iterator[str]:
-    """The texts of the code cells, in the format of today and in that of before 2014."""
+def _cells_of(notebook: dict[str, Any]) -> Iterator[dict[str, Any]]:
+    """Yield the cells, in today's format and in the one from before 2014."""
     sheets = notebook.get("worksheets")
     holders = [notebook, *(sheets if isinstance(sheets, list) else [])]
     for holder in holders:
         cells = holder.get("cells", []) if isinstance(holder, dict) else []
-        for cell in cells if isinstance(cells, list) else []:
-            if isinstance(cell, dict) and cell.get("cell_type") == "code":
-                yield text_of(cell if "source" in cell else {"source": cell.get("input", "")})
+        if isinstance(cells, list):
+            yield from (cell for cell in cells if isinstance(cell, dict))
+
+
+def _text(cell: dict[str, Any]) -> str:
+    source = cell.get("source", cell.get("input", ""))
+    text = text_of({"source": source}) if isinstance(source, str | list) else ""
+    return text.replace("\r\n", "\n")
+
+
+def _question(cell: dict[str, Any]) -> str:
+    """Return the question that a cell's metadata say it answers, or ""."""
+    try:
+        return question_of(cell)
+    except (AttributeError, KeyError):
+        return ""
+
+
+def _prose(cell: dict[str, Any]) -> str:
+    """Return the text of a Markdown or raw cell, or "" if it is the text of a question."""
+    text = _text(cell)
+    if _question(cell):
+        # In Jupyter, the keys 1 to 6 turn a cell into Markdown and its first line into a heading.
+        return re.sub(r"^#{1,6} (?=\w+ *=|def |import |from )", "", text)
+    return "" if re.search(r"^## \d+\. |^# (?:Exercise|Final) Sheet", text, re.MULTILINE) else text
 
 
 def _metadata(notebook: Any) -> dict[str, Any]:

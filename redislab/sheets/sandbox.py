@@ -1,27 +1,33 @@
-"""Runs a handed-in notebook in a process of its own, and asks for its answers.
+"""Run a handed-in notebook in a process of its own, and collect the values of its answers.
 
-A cell that hangs or ends the process costs what it would have answered, and nothing else: the
-notebook is run once more without that cell.
+A statement that hangs or ends the process costs only what it would have computed: the notebook is
+run again without it. The process stays while the answers are judged, because some are functions.
 """
 
 from __future__ import annotations
 
 import os
+import signal
 import subprocess
 import sys
 import tempfile
 import threading
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, BinaryIO, cast
 
 import redislab
-from redislab.sheets.wires import RemoteFunction, Wire, WireError
+from redislab.sheets.handedin import HandedIn
+from redislab.sheets.messages import ENDLESS, GraderError, Message, Wire, WireError
+from redislab.sheets.wires import RemoteFunction
 
-TRIES = 4
-"""How often a notebook is started; each time without the cell that ended it the last time."""
+TRIES = 8
+"""How often a notebook is started, each time without the statement that ended it before."""
+
+_VALUES_MAX = 200
+_MALFORMED = (WireError, KeyError, IndexError, TypeError, ValueError)
 
 
 @dataclass(frozen=True)
@@ -29,9 +35,10 @@ class Limits:
     """What a notebook may use.
 
     Attributes:
-        seconds: of real time, for the whole notebook.
-        cpu_seconds: of work, for the whole notebook.
-        cell_seconds: of work, for one cell.
+        seconds: of real time without any progress. Only this limit depends on how busy the machine
+            is, so reaching it asks the instructor for a review.
+        cpu_seconds: of CPU time, for the whole notebook.
+        cell_seconds: of CPU time, for one cell or one call of a function.
         memory_bytes: of address space.
     """
 
@@ -43,130 +50,302 @@ class Limits:
 
 @dataclass(frozen=True)
 class Strange:
-    """An answer that is no data: what kind of thing it is."""
+    """An answer that is neither plain data nor a function.
+
+    Attributes:
+        kind: the name of its type.
+    """
 
     kind: str
 
 
-@dataclass
-class Ran:
-    """What came of running a notebook.
+@dataclass(frozen=True)
+class Value:
+    """A value that the variable of a question had while the notebook ran.
 
     Attributes:
-        answers: by the names of the questions. A name that the notebook does not have is missing.
-        problems: what went wrong, by the numbers of the cells.
+        answer: plain data, a `Function`, or a `Strange`.
+        cell: the index of the cell that set it. Markdown and raw cells come after the code cells.
+        is_starter: whether the sheet's own, unchanged code set it.
+        is_leftover: whether it is what a finished `for` loop left in its variable.
+        is_recovered: whether only `Sandbox.recover` reached it.
     """
 
-    answers: dict[str, Any] = field(default_factory=dict)
-    problems: dict[int, str] = field(default_factory=dict)
+    answer: Any
+    cell: int
+    is_starter: bool = False
+    is_leftover: bool = False
+    is_recovered: bool = False
+
+
+@dataclass(frozen=True)
+class Problem:
+    """Why a cell failed.
+
+    Attributes:
+        text: the reason.
+        is_ours: whether the grader's environment caused it, so that it may work for the student.
+    """
+
+    text: str
+    is_ours: bool = False
+
+
+class Function(RemoteFunction):
+    """A function of the notebook.
+
+    Attributes:
+        code: its source.
+        overwritten: the globals it uses that a later cell reused; known after a call.
+        restore: whether calls first undo that.
+        problem: what went wrong in its last call.
+    """
+
+    def __init__(self, sandbox: Sandbox, key: str, code: str) -> None:
+        self._sandbox = sandbox
+        self.key = key
+        self.code = code
+        self.overwritten: list[str] = []
+        self.restore = False
+        self.problem: str | None = None
+
+    def __call__(self, order: Message, handle: Callable[[Message], Message]) -> str | None:
+        """Run it in the notebook's process; return what went wrong, if anything."""
+        self.problem = self._sandbox.call(self, order, handle)
+        return self.problem
+
+
+class Sandbox:
+    """The process of one notebook, which is started again when it has ended. Use `running`.
+
+    Attributes:
+        values: by question, in the order in which they were set.
+        problems: by the index of the cell.
+    """
+
+    def __init__(self, order: Message, limits: Limits, folder: str) -> None:
+        self.values: dict[str, list[Value]] = {}
+        self.problems: dict[int, Problem] = {}
+        self._order = order
+        self._limits = limits
+        self._folder = folder
+        self._process: subprocess.Popen[bytes] | None = None
+        self._wire: Wire
+        self._skip: dict[tuple[int, int], Problem] = {}
+        self._missing: list[str] = []
+        self._at: tuple[int, int] | None = None
+        self._progress = 0
+        self._timed_out = False
+
+    def start(self) -> None:
+        """Run the notebook.
+
+        Raises:
+            GraderError: Its process does not start, or ends again and again.
+        """
+        for _ in range(TRIES):
+            self._launch()
+            try:
+                with self._watched():
+                    self._wire.send(**self._order, skip=list(self._skip))
+                    self._collect(recovering=False)
+                    if self._missing:
+                        self._wire.send(recover=self._missing)
+                        self._collect(recovering=True)
+            except _MALFORMED:
+                problem = self._why_ended()
+                if self._at is None:
+                    raise GraderError("Python did not start") from None
+                self._skip[self._at] = problem
+            else:
+                self.problems |= {cell: problem for (cell, _), problem in self._skip.items()}
+                return
+        raise GraderError(f"the notebook ended its process {TRIES} times")
+
+    def recover(self, missing: Sequence[str]) -> None:
+        """Look for the answers to some questions in Markdown cells and after failed statements."""
+        self._missing = list(missing)
+        try:
+            with self._watched():
+                self._wire.send(recover=self._missing)
+                self._collect(recovering=True)
+        except _MALFORMED:
+            assert self._at is not None, "the notebook has run"
+            self._skip[self._at] = self._why_ended()
+            self.start()
+
+    def call(
+        self, function: Function, order: Message, handle: Callable[[Message], Message]
+    ) -> str | None:
+        """Run a function, and serve its requests; return what went wrong, if anything.
+
+        Raises:
+            GraderError: The process ended for a reason that may not be the student's fault.
+        """
+        if self._process is None:
+            self.start()
+        try:
+            with self._watched():
+                self._wire.send(call=function.key, order=order, restore=function.restore)
+                while "result" not in (message := self._receive()):
+                    if "overwritten" in message:
+                        function.overwritten = [str(name)[:80] for name in message["overwritten"]]
+                    else:
+                        self._wire.send(**handle(message))
+        except _MALFORMED:
+            problem = self._why_ended()
+            if problem.is_ours:
+                raise GraderError(problem.text) from None
+            return problem.text
+        except BaseException:
+            self.close()  # it is in the middle of a call
+            raise
+        return None if message["result"] is None else str(message["result"])[:500]
+
+    def close(self) -> None:
+        """End the process."""
+        process, self._process = self._process, None
+        if process is not None:
+            process.kill()
+            process.wait()
+            for pipe in filter(None, (process.stdin, process.stdout)):
+                with suppress(OSError):
+                    pipe.close()
+
+    def _launch(self) -> None:
+        kept = {name: os.environ[name] for name in ("PATH", "SYSTEMROOT") if name in os.environ}
+        environment = kept | {
+            "HOME": self._folder,
+            "TMPDIR": self._folder,
+            "PYTHONPATH": str(Path(redislab.__file__).parent.parent),
+            "PYTHONHASHSEED": "0",
+            "PYTHONDONTWRITEBYTECODE": "1",
+            "OPENBLAS_NUM_THREADS": "1",
+            "MPLBACKEND": "agg",
+        }
+        self._process = process = subprocess.Popen(
+            [sys.executable, "-m", "redislab.sheets.child"],
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+            cwd=self._folder,
+            env=environment,
+            start_new_session=True,
+        )
+        self._wire = Wire(cast("BinaryIO", process.stdout), cast("BinaryIO", process.stdin))
+        self.values = {name: [] for name in self._order["names"]}
+        self.problems, self._at, self._timed_out = {}, None, False
+
+    def _receive(self) -> Message:
+        message = self._wire.receive()
+        self._progress += 1
+        return message
+
+    @contextmanager
+    def _watched(self) -> Iterator[None]:
+        """Kill the process if it sends nothing for `Limits.seconds`."""
+        process, finished = self._process, threading.Event()
+        assert process is not None, "it was started"
+
+        def watch() -> None:
+            seen = self._progress
+            while not finished.wait(self._limits.seconds):
+                if seen == self._progress:
+                    self._timed_out = True
+                    process.kill()
+                seen = self._progress
+
+        threading.Thread(target=watch, daemon=True).start()
+        try:
+            yield
+        finally:
+            finished.set()
+
+    def _collect(self, *, recovering: bool) -> None:
+        cells = range(len(self._order["cells"]) + len(self._order["prose"]))
+        while "done" not in (message := self._receive()):
+            if "at" in message:
+                cell, index = message["at"]
+                self._at = cells[cell], int(index)
+            elif "stopped" in message and self._at is not None:
+                self._skip[self._at] = Problem(str(message["stopped"])[:400])
+            elif "problem" in message:
+                cell = cells[message["cell"]]
+                self.problems.pop(cell, None)
+                if text := str(message["problem"])[:400]:
+                    self.problems[cell] = Problem(text, bool(message.get("ours")))
+            else:
+                cell, values = cells[message["cell"]], self.values[message["name"]]
+                if "unavailable" in message:
+                    what = str(message["unavailable"])[:100]
+                    text = f"it needs {what}, which the grader does not have"
+                    self.problems[cell] = Problem(text, is_ours=True)
+                    continue
+                flags = bool(message["starter"]), bool(message["leftover"]), recovering
+                values.append(Value(self._answer(message), cell, *flags))
+                del values[:-_VALUES_MAX]
+
+    def _answer(self, message: Message) -> Any:
+        if "function" in message:
+            return Function(self, str(message["function"]), str(message["code"]))
+        if "strange" in message:
+            return Strange(str(message["strange"])[:40])
+        return message["value"]
+
+    def _why_ended(self) -> Problem:
+        """End the process if it is still there, and say why the connection to it broke."""
+        process, limits = self._process, self._limits
+        assert process is not None, "it was started"
+        # A process that is exiting has its status already. One that sent garbage is still running.
+        code = None
+        with suppress(subprocess.TimeoutExpired):
+            code = process.wait(5)
+        self.close()
+        by_signal = {-each: each.name for each in signal.Signals}.get(code or 0)
+        if self._timed_out:
+            return Problem(f"it made no progress for {limits.seconds:g} seconds", is_ours=True)
+        if by_signal == "SIGPROF":
+            return Problem(
+                f"{ENDLESS} after more than {limits.cell_seconds:g} seconds of computing"
+            )
+        if by_signal == "SIGXCPU":
+            text = f"the notebook used up its {limits.cpu_seconds:g} seconds of computing here"
+            return Problem(text, is_ours=True)
+        if by_signal:
+            return Problem(f"the process ended here with {by_signal}", is_ours=True)
+        return Problem("the process ended here")
 
 
 @contextmanager
 def running(
-    cells: Sequence[str],
-    names: Sequence[str],
-    limits: Limits,
-    private: Sequence[Path] = (),
-) -> Iterator[Ran]:
-    """Run cells, and keep their process while the answers are judged: some are functions.
+    work: HandedIn, starters: Mapping[str, str], limits: Limits, private: Sequence[Path] = ()
+) -> Iterator[Sandbox]:
+    """Run a notebook, and keep its process until the end of the block.
 
     Args:
-        cells: their texts, in order.
-        names: which names are answers.
+        work: the notebook.
+        starters: for each question, the code that its answer cell was handed out with.
         limits: what it may use.
-        private: files and folders that are not for the notebook.
+        private: files and folders that it may not open.
+
+    Raises:
+        GraderError: The notebook could not be run.
     """
-    skipped: dict[int, str] = {}
-    with tempfile.TemporaryDirectory(prefix="redislab-sheet-") as folder:
-        for _ in range(TRIES):
-            process = _started(folder)
-            alarm = threading.Timer(limits.seconds, process.kill)
-            alarm.daemon = True
-            alarm.start()
-            try:
-                last, ran = _asked(process, cells, names, limits, private, list(skipped))
-                if ran is not None:
-                    ran.problems |= skipped
-                    yield ran
-                    return
-            finally:
-                alarm.cancel()
-                process.kill()
-                process.wait()
-                for pipe in (process.stdin, process.stdout):
-                    with suppress(OSError):
-                        assert pipe is not None, "they were asked for"
-                        pipe.close()
-            if last is None:
-                break
-            skipped[last] = "the process ended in this cell, or it had to be stopped"
-        yield Ran(problems=skipped or {0: "Python did not start"})
-
-
-def _started(folder: str) -> subprocess.Popen[bytes]:
-    home = str(Path(redislab.__file__).parent.parent)
-    kept = {name: os.environ[name] for name in ("PATH", "SYSTEMROOT") if name in os.environ}
-    environment = kept | {
-        "HOME": folder,
-        "IPYTHONDIR": folder,
-        "TMPDIR": folder,
-        "PYTHONPATH": home,
-        "PYTHONHASHSEED": "0",
-        "PYTHONDONTWRITEBYTECODE": "1",
-        "OPENBLAS_NUM_THREADS": "1",
+    order = {
+        "cells": work.cells,
+        # Most prose cannot be an answer, and may hold large images.
+        "prose": [text[:100_000] for text in work.prose if any(name in text for name in starters)],
+        "names": list(starters),
+        "starters": dict(starters),
+        "private": [str(each.resolve()) for each in private],
+        "memory_bytes": limits.memory_bytes,
+        "cell_seconds": limits.cell_seconds,
+        "cpu_seconds": max(1, round(limits.cpu_seconds)),
     }
-    return subprocess.Popen(
-        [sys.executable, "-m", "redislab.sheets.child"],
-        stdin=subprocess.PIPE,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.DEVNULL,
-        cwd=folder,
-        env=environment,
-        start_new_session=True,
-    )
-
-
-def _asked(
-    process: subprocess.Popen[bytes],
-    cells: Sequence[str],
-    names: Sequence[str],
-    limits: Limits,
-    private: Sequence[Path],
-    skip: list[int],
-) -> tuple[int | None, Ran | None]:
-    """Which cell ran last, and what came of all; None if the process is gone before that."""
-    assert process.stdin is not None, "they were asked for"
-    assert process.stdout is not None, "they were asked for"
-    wire = Wire(cast("BinaryIO", process.stdout), cast("BinaryIO", process.stdin))
-    last: int | None = None
-    try:
-        wire.send(
-            cells=list(cells),
-            names=list(names),
-            skip=skip,
-            private=[str(each.resolve()) for each in private],
-            memory_bytes=limits.memory_bytes,
-            cell_seconds=limits.cell_seconds,
-            cpu_seconds=round(limits.cpu_seconds),
-        )
-        while True:
-            told = wire.receive()
-            if "answers" in told:
-                problems = {int(number): str(text) for number, text in told["problems"].items()}
-                return last, Ran(_answers(told["answers"], names, wire), problems)
-            last = int(told["cell"])
-    except (WireError, KeyError, TypeError, ValueError, AttributeError):
-        return last, None
-
-
-def _answers(told: dict[str, Any], names: Sequence[str], wire: Wire) -> dict[str, Any]:
-    found: dict[str, Any] = {}
-    for name in names:
-        answer = told[name]
-        if "function" in answer:
-            found[name] = RemoteFunction(wire, name)
-        elif "strange" in answer:
-            found[name] = Strange(str(answer["strange"])[:40])
-        elif "value" in answer:
-            found[name] = answer["value"]
-    return found
+    with tempfile.TemporaryDirectory(prefix="redislab-sheet-") as folder:
+        sandbox = Sandbox(order, limits, folder)
+        try:
+            sandbox.start()
+            yield sandbox
+        finally:
+            sandbox.close()

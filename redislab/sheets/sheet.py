@@ -3,6 +3,11 @@
 from __future__ import annotations
 
 import html
+import logging
+import sys
+import warnings
+from collections.abc import Iterator
+from contextlib import contextmanager, redirect_stderr
 from dataclasses import dataclass
 from types import SimpleNamespace
 from typing import Any
@@ -14,6 +19,22 @@ from redislab.sheets.seeds import SAMPLE, Draw
 
 IS_GRADING = False
 """Whether a grader runs the notebook. Then `check` leaves the judging to it, and saves the time."""
+
+
+@contextmanager
+def _without_stderr() -> Iterator[None]:
+    """Keep warnings, logs and prints off stderr: nbgrader gives a cell that writes there 0 points.
+
+    A trial sets up odd labs on purpose, so their warnings mean nothing to a student. What the
+    student's function prints to stderr goes to stdout instead.
+    """
+    disabled = logging.root.manager.disable
+    logging.disable(logging.CRITICAL)  # a handler may hold the original stream
+    try:
+        with warnings.catch_warnings(action="ignore"), redirect_stderr(sys.stdout):
+            yield
+    finally:
+        logging.disable(disabled)
 
 
 @dataclass(frozen=True)
@@ -82,7 +103,8 @@ class Sheet:
             KeyError: The sheet has no such question.
         """
         if name not in self.questions:
-            raise KeyError(f"no question {name!r} on this sheet, only {', '.join(self.questions)}")
+            names = ", ".join(self.questions)
+            raise KeyError(f"this sheet has no question {name!r}; its questions are {names}")
         return self.questions[name]
 
     def numbers(self, name: str) -> dict[str, Any]:
@@ -95,7 +117,8 @@ class Sheet:
     def solved(self, name: str) -> Solved:
         """What the simulation says about a question."""
         if name not in self._solved:
-            self._solved[name] = self.question(name).solve(self.numbers(name))
+            with _without_stderr():
+                self._solved[name] = self.question(name).solve(self.numbers(name))
         return self._solved[name]
 
     def given(self, name: str) -> SimpleNamespace:
@@ -111,7 +134,7 @@ class Sheet:
         """
         make = self.question(name).stage
         if make is None:
-            raise ValueError(f"{name} is a question without a lab of its own")
+            raise ValueError(f"the question {name!r} has no interactive lab")
         return make(self.numbers(name))
 
     def text(self, question: str, name: str) -> str:
@@ -130,13 +153,14 @@ class Sheet:
     def judge(self, name: str, answer: Any) -> Verdict:
         """How good an answer is, and why."""
         question = self.question(name)
-        return question.judge(self.numbers(name), lambda: self.solved(name), answer)
+        with _without_stderr():
+            return question.judge(self.numbers(name), lambda: self.solved(name), answer)
 
     def check(self, name: str, answer: Any) -> Note:
         """Say whether an answer has the right form. Where you learn, also say if it is right."""
         question = self.question(name)
         if answer is None:
-            return Note(name, "not answered", f"Asked for: {question.form.wanted}.")
+            return Note(name, "not answered", f"The answer should be {question.form.wanted}.")
         try:
             question.form.read(answer)
         except FormError as problem:
@@ -148,6 +172,8 @@ class Sheet:
 
     def grade(self, name: str, answer: Any) -> float:
         """The points for an answer; prints the reason. nbgrader takes them from the cell."""
+        if IS_GRADING:
+            return 0.0
         verdict = self.judge(name, answer)
         print(verdict.words)  # noqa: T201 - the feedback that nbgrader keeps
         return round(verdict.share * self.question(name).points, 2)

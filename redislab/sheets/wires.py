@@ -1,247 +1,219 @@
-"""How a grader and a notebook's process talk: lines of JSON, and calls that go the other way.
+"""Run a student's function against a lab, in the same way in a notebook and in the grader.
 
-A student's function runs in the process of the notebook, and the lab that it works on runs in the
-grader's. So the function gets stand-ins, and what it does with them is asked of the grader, who
-alone knows what came of it. Only plain data and the names in `ALLOWED` go over the line.
+The function never gets the trial's own objects. It gets stand-ins (`standins.py`) that send
+requests to a `Host`, which alone touches the lab. In a notebook a request is a direct call. In the
+grader it comes from another process, and is not trusted: it can call the functions and advance the
+iterators that the trial handed out, let time pass, and exchange bytes with a simulated server.
+
+The limits count requests and simulated seconds, so they are the same on every machine.
 """
 
 from __future__ import annotations
 
-import json
-import threading
-import time
-from collections.abc import Callable
-from typing import Any, BinaryIO
-from unittest.mock import patch
+import re
+from abc import ABC, abstractmethod
+from collections.abc import Callable, Iterator
+from typing import Any
 
 import redis
+from redis.backoff import NoBackoff
 
-LINE_MAX = 8_000_000
-"""The longest line, in bytes."""
-
-ALLOWED = frozenset(
-    (
-        *("set", "get", "getset", "setex", "setnx", "mset", "mget", "append", "incr", "incrby"),
-        *("decr", "delete", "exists", "expire", "ttl", "hset", "hget", "hgetall", "lpush", "rpush"),
-        *("lpop", "rpop", "lrange", "sadd", "smembers", "zadd", "zrange"),
-        *("ping", "echo", "wait", "role", "close"),
-    )
+from redislab.sheets.messages import (
+    ENDLESS,
+    EnoughError,
+    GraderError,
+    Message,
+    Wire,
+    WireError,
+    packed,
+    unpacked,
+    worded,
 )
-"""The methods of a client that a student's function can use."""
+from redislab.sheets.standins import CLIENT_OPTIONS, call
+from redislab.worlds.sim.client import BlockingSocket
+from redislab.worlds.sim.loop import SimLoop
+
+__all__ = ["EnoughError", "Host", "RemoteFunction", "Wire", "WireError", "run_program", "worded"]
+
+SECONDS_MAX = 300.0
+"""The simulated seconds that one call of a student's function may take."""
+
+REQUESTS_MAX = 30_000
+"""The requests that one call may make. A Redis command takes about three."""
+
+FAILURE_SECONDS = 0.05
+"""The simulated time that a network error takes, so that a retry loop moves the clock."""
+
+# What uses the grader's memory counts as several requests.
+_CLIENT_COST = 10
+_BYTES_PER_REQUEST = 2000
+
+# What a trial's function raises when a student calls it with the wrong arguments.
+_CALLER_ERRORS = (TypeError, ValueError, LookupError, AttributeError)
 
 
-class WireError(Exception):
-    """The other side is gone, or says what cannot be understood."""
+class RemoteFunction(ABC):
+    """A student's function that lives in another process."""
 
-
-class EnoughError(BaseException):
-    """A student's function goes on and on. No `except Exception` of theirs keeps this."""
-
-
-class Wire:
-    """One end of the line.
-
-    Args:
-        reader: what the other side says.
-        writer: where it listens.
-    """
-
-    def __init__(self, reader: BinaryIO, writer: BinaryIO) -> None:
-        self._reader = reader
-        self._writer = writer
-
-    def send(self, **message: Any) -> None:
-        """Say something.
-
-        Raises:
-            WireError: Nobody listens.
-        """
-        try:
-            self._writer.write(json.dumps(message).encode() + b"\n")
-            self._writer.flush()
-        except (OSError, ValueError) as failure:
-            raise WireError(str(failure)) from failure
-
-    def receive(self) -> dict[str, Any]:
-        """What the other side says next.
-
-        Raises:
-            WireError: It is gone, or what it says is no message.
-        """
-        try:
-            line = self._reader.readline(LINE_MAX)
-            told = json.loads(line)
-        except (OSError, ValueError, RecursionError) as failure:
-            raise WireError(str(failure)) from failure
-        if not isinstance(told, dict):
-            raise WireError("no message")
-        return told
-
-
-def packed(value: Any, keep: Callable[[Any], int]) -> Any:
-    """A value as plain data; what is none is kept here, and goes by its number."""
-    if value is None or isinstance(value, bool | int | float | str):
-        return value
-    if isinstance(value, bytes):
-        return {"bytes": value.decode("latin-1")}
-    if isinstance(value, tuple | list | set | frozenset):
-        return [packed(each, keep) for each in value]
-    if isinstance(value, dict):
-        return {"pairs": [[packed(k, keep), packed(v, keep)] for k, v in value.items()]}
-    return {"object": keep(value)}
-
-
-def unpacked(value: Any, stand_in: Callable[[int], Any]) -> Any:
-    """The value that `packed` was given; of what stayed there, a stand-in."""
-    if isinstance(value, list):
-        return [unpacked(each, stand_in) for each in value]
-    if isinstance(value, dict):
-        if "bytes" in value:
-            return str(value["bytes"]).encode("latin-1")
-        if "pairs" in value:
-            return {unpacked(k, stand_in): unpacked(v, stand_in) for k, v in value["pairs"]}
-        return stand_in(int(value["object"]))
-    return value
-
-
-class RemoteFunction:
-    """A function of a student, which runs in the process of the notebook.
-
-    Args:
-        wire: to that process.
-        name: of the function.
-    """
-
-    def __init__(self, wire: Wire, name: str) -> None:
-        self._wire = wire
-        self.__name__ = name
-
-    def __call__(self, *arguments: Any, sleep: Callable[[float], None]) -> None:
-        """Run it, and do meanwhile what it asks for.
-
-        Args:
-            arguments: for it: plain data, functions, iterators and clients of Redis.
-            sleep: what `time.sleep` does meanwhile.
-
-        Raises:
-            RuntimeError: It failed; the message says how.
-            WireError: Its process has died.
-        """
-        kept: list[Any] = [sleep]
-
-        def keep(thing: Any) -> int:
-            kept.append(thing)
-            return len(kept) - 1
-
-        self._wire.send(call=self.__name__, arguments=[packed(each, keep) for each in arguments])
-        while True:
-            asked = self._wire.receive()
-            if "returned" in asked:
-                return
-            if "raised" in asked:
-                raise RuntimeError(str(asked["raised"])[:500])
-            try:
-                answer = {"value": packed(_done(kept, asked), keep)}
-            except StopIteration:
-                answer = {"stop": True}
-            except EnoughError as end:
-                answer = {"enough": str(end)}
-            except (redis.RedisError, OSError) as failure:
-                answer = {"error": [type(failure).__name__, str(failure)]}
-            except (TypeError, ValueError, KeyError, IndexError, AttributeError) as failure:
-                answer = {"error": ["TypeError", str(failure)]}
-            self._wire.send(**answer)
-
-
-def _done(kept: list[Any], asked: dict[str, Any]) -> Any:
-    """Do with a kept thing what the other side asks for, if it is allowed."""
-    thing, method = kept[int(asked["on"])], str(asked["do"])
-    arguments = [unpacked(each, lambda number: kept[number]) for each in asked["arguments"]]
-    options = {
-        str(k): unpacked(v, lambda number: kept[number]) for k, v in asked["options"].items()
-    }
-    if method == "call" and callable(thing) and not isinstance(thing, redis.Redis):
-        return thing(*arguments, **options)
-    if method == "next":
-        return next(thing)
-    if method in ALLOWED and isinstance(thing, redis.Redis):
-        return getattr(thing, method)(*arguments, **options)
-    raise TypeError(f"{method} is not to be had while a sheet is graded")
+    @abstractmethod
+    def __call__(self, order: Message, handle: Callable[[Message], Message]) -> str | None:
+        """Run `standins.call` over there, and return its result."""
 
 
 def run_program(
-    program: Callable[..., Any], *arguments: Any, sleep: Callable[[float], None]
+    program: Callable[..., Any],
+    *arguments: Any,
+    sleep: Callable[[float], None],
+    now: Callable[[], float] | None = None,
 ) -> None:
-    """Run a student's function, here or in its own process; `time.sleep` in it is the lab's time.
+    """Run a student's function on the lab's clock.
+
+    Args:
+        program: the function.
+        arguments: plain data, functions, iterators, and blocking clients of a simulated lab. The
+            functions and iterators may return the same.
+        sleep: lets simulated time pass, usually `lab.run_for`.
+        now: reads the simulated clock. The default is the clock of the lab that `sleep` is a
+            method of. Without one, time passes only in sleeps and in clients.
 
     Raises:
-        RuntimeError: It failed; the message says how.
+        RuntimeError: The function failed or had to be stopped; the message says how.
+        GraderError: The lab failed.
     """
-    if isinstance(program, RemoteFunction):
-        program(*arguments, sleep=sleep)
-        return
-    own, really = threading.get_ident(), time.sleep
+    host = Host(sleep, now)
+    try:
+        order = host.order(arguments)
+        if isinstance(program, RemoteFunction):
+            problem = program(order, host.handle)
+        else:
+            problem = call(program, order, host.handle)
+    finally:
+        host.close()
+    if host.failure is not None:
+        raise GraderError(worded(host.failure)) from host.failure
+    if host.stopped or problem is not None:
+        raise RuntimeError(host.stopped or problem)
 
-    def asleep(seconds: float) -> None:
-        """Other threads sleep as ever: a notebook's kernel has some."""
-        (sleep if threading.get_ident() == own else really)(seconds)
 
-    with patch("time.sleep", asleep):
+class Host:
+    """Serves the requests of one call of a student's function.
+
+    Attributes:
+        stopped: why the function has to stop; empty while it may continue.
+        failure: what went wrong in the lab, if anything.
+    """
+
+    def __init__(self, sleep: Callable[[float], None], now: Callable[[], float] | None) -> None:
+        self.stopped = ""
+        self.failure: Exception | None = None
+        self._sleep = sleep
+        self._slept = 0.0
+        self._loop: SimLoop | None = None  # of the first client
+        self._offset = 0.0
+        lab: Any = getattr(sleep, "__self__", None)
+        self._now = now or ((lambda: lab.now) if hasattr(lab, "now") else self._elapsed)
+        self._deadline = self._now() + SECONDS_MAX
+        self._requests = 0
+        self._functions: list[Callable[..., Any]] = []
+        self._iterators: list[Iterator[Any]] = []
+        self._clients: list[redis.Redis] = []
+        self._sockets: list[BlockingSocket] = []
+
+    def order(self, arguments: tuple[Any, ...]) -> Message:
+        """Return the message that starts the call."""
+        return {"arguments": packed(arguments, self._describe), "now": self._now()}
+
+    def handle(self, request: Message) -> Message:
+        """Carry out a request, and return the reply."""
+        self._requests += 1
+        if self._requests > REQUESTS_MAX:
+            self.stopped = self.stopped or f"{ENDLESS} after thousands of requests"
+        reply = {} if self.stopped else self._reply(request)
+        if self._now() >= self._deadline and not self.stopped:
+            self.stopped = f"{ENDLESS} after {SECONDS_MAX / 60:g} minutes on the lab's clock"
+        return {"stopped": self.stopped} if self.stopped else {**reply, "now": self._now()}
+
+    def close(self) -> None:
+        """Close the connections that the function opened."""
+        for each in self._sockets:
+            each.close()
+
+    def _elapsed(self) -> float:
+        return self._slept if self._loop is None else self._loop.now + self._offset
+
+    def _reply(self, request: Message) -> Message:
         try:
-            program(*arguments)
-        except (Exception, EnoughError) as failure:
-            raise RuntimeError(worded(failure)) from failure
+            try:
+                return {"value": packed(self._perform(request), self._describe)}
+            except OSError as error:
+                if not isinstance(error, BlockingIOError | TimeoutError):
+                    self._sleep(FAILURE_SECONDS)
+                return {"error": type(error).__name__, "args": packed(error.args)}
+        except redis.RedisError as error:
+            return {"error": f"redis.{type(error).__name__}", "args": [str(error)]}
+        except (EnoughError, StopIteration, *_CALLER_ERRORS) as error:
+            text = re.sub(r"^\S+<locals>\.", "", str(error))
+            return {"error": type(error).__name__, "args": [text]}
+        except Exception as failure:
+            self.failure, self.stopped = failure, "the lab failed"
+            return {}
 
+    def _perform(self, request: Message) -> Any:
+        for number in request.get("closed", ()):
+            self._sockets[number].close()
+        match request["do"], *unpacked(request["with"]):
+            case "call", number, args, kwargs:
+                return self._functions[number](*args, **kwargs)
+            case "next", number:
+                return next(self._iterators[number])
+            case "sleep", seconds:
+                seconds = self._capped(seconds)
+                self._sleep(seconds)
+                self._slept += seconds
+                return None
+            case "connect", number, timeout:
+                # The address is the trial's choice, never the student's.
+                pool: Any = self._clients[number].connection_pool
+                address = pool.connection_kwargs["host"], pool.connection_kwargs["port"]
+                driver = pool.connection_class.sim_driver
+                self._sockets.append(BlockingSocket(driver, *address, self._capped(timeout)))
+                return len(self._sockets) - 1, self._sockets[-1].getsockname(), address
+            case "send", number, timeout, bytes(data):
+                self._requests += len(data) // _BYTES_PER_REQUEST
+                self._sockets[number].settimeout(self._capped(timeout))
+                return self._sockets[number].sendall(data)
+            case "receive", number, timeout, int(size):
+                self._sockets[number].settimeout(self._capped(timeout))
+                return self._sockets[number].recv(size)
+            case "pending", number:
+                return self._sockets[number].pending
+        raise TypeError("unknown request")
 
-def worded(failure: BaseException) -> str:
-    """An exception in a line."""
-    said = " ".join(str(failure).split())[:300]
-    if isinstance(failure, EnoughError):
-        return said
-    return f"{type(failure).__name__}: {said}".removesuffix(": ")
+    def _capped(self, seconds: float | None) -> float:
+        """Shorten a wait so that it ends just after the deadline at the latest."""
+        left = self._deadline - self._now() + 0.001
+        return left if seconds is None else max(0.0, min(left, float(seconds)))
 
-
-class StandIn:
-    """What a student's function gets instead of a thing that stays with the grader."""
-
-    def __init__(self, wire: Wire, number: int) -> None:
-        self.__wire = wire
-        self.__number = number
-
-    def __ask(self, what: str, arguments: tuple[Any, ...], options: dict[str, Any]) -> Any:
-        def keep(thing: Any) -> int:
-            if isinstance(thing, StandIn):
-                return thing.__number
-            raise TypeError(f"{thing!r} cannot be sent to Redis")
-
-        self.__wire.send(
-            on=self.__number,
-            do=what,
-            arguments=[packed(each, keep) for each in arguments],
-            options={name: packed(each, keep) for name, each in options.items()},
-        )
-        told = self.__wire.receive()
-        if "stop" in told:
-            raise StopIteration
-        if "enough" in told:
-            raise EnoughError(told["enough"])
-        if "error" in told:
-            name, text = told["error"]
-            kind: Any = getattr(redis.exceptions, name, RuntimeError)
-            raise kind(text)
-        return unpacked(told["value"], lambda number: StandIn(self.__wire, number))
-
-    def __call__(self, *arguments: Any, **options: Any) -> Any:
-        """Call it."""
-        return self.__ask("call", arguments, options)
-
-    def __iter__(self) -> StandIn:
-        return self
-
-    def __next__(self) -> Any:
-        return self.__ask("next", (), {})
-
-    def __getattr__(self, name: str) -> Callable[..., Any]:
-        if name.startswith("_"):
-            raise AttributeError(name)
-        return lambda *arguments, **options: self.__ask(name, arguments, options)
+    def _describe(self, thing: Any) -> Message:
+        """Keep one of the trial's objects, and describe the stand-in for it."""
+        if isinstance(thing, redis.Redis):
+            self._requests += _CLIENT_COST
+            self._clients.append(thing)
+            pool: Any = thing.connection_pool
+            if self._loop is None:
+                self._loop = loop = pool.connection_class.sim_driver.loop
+                self._offset = self._slept - loop.now
+            options = pool.connection_kwargs
+            return {
+                "client": len(self._clients) - 1,
+                "options": {name: options[name] for name in CLIENT_OPTIONS if name in options},
+                "retries": options["retry"].get_retries(),
+                "backoff": not isinstance(options["retry"]._backoff, NoBackoff),
+            }
+        if isinstance(thing, Iterator):
+            self._iterators.append(thing)
+            return {"iterator": len(self._iterators) - 1}
+        if callable(thing):
+            self._functions.append(thing)
+            return {"function": len(self._functions) - 1}
+        raise GraderError(f"a trial cannot pass a {type(thing).__name__} to a student's function")

@@ -65,7 +65,7 @@ def test_what_breaks_costs_its_own_points_only(tmp_path):
     assert found.pop("cache") == 4
     assert set(found.values()) == {0}
     notes = " ".join(grade.notes)
-    for words in ("the process ended", "more than 3 seconds", "socket.connect", "not for the"):
+    for words in ("the process ended", "more than 3 seconds", "socket.connect", "may not open"):
         assert words in notes
 
 
@@ -86,7 +86,7 @@ def test_cells_can_be_moved_doubled_and_lose_their_metadata(tmp_path):
     found = points(grade)
     assert (found["request"], found["received"]) == (3, 3)
     words = {mark.question: mark.words for mark in grade.marks}
-    assert words["memory"] == "There is no memory in the notebook."
+    assert words["memory"] == "No answer was found: the notebook never sets `memory`."
     assert "ZeroDivisionError" in " ".join(grade.notes)
 
 
@@ -117,8 +117,8 @@ def test_files_of_other_programs_are_read(tmp_path, save):
     [
         (b"", "empty"),
         (b'{"cells": [{"cell_ty', "too early"),
-        (b'{"cells": 5}', "no exercise sheet"),
-        (b"\x00\xff\xfe\x01", "no exercise sheet"),
+        (b'{"cells": 5}', "not an exercise sheet"),
+        (b"\x00\xff\xfe\x01", "not an exercise sheet"),
     ],
 )
 def test_what_is_no_sheet_says_why(tmp_path, data, reason):

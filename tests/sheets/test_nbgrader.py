@@ -4,7 +4,33 @@ import pytest
 
 from redislab.sheets import Sheet, notebooks
 from redislab.sheets.catalog import SHEETS
+from redislab.sheets.forms import Program
 from tests.sheets.grader import Course, install
+
+# With these numbers, a lab of sheet 3 warns about its own settings.
+SEED = "1d438c07cb56635d4eef48cae68a3c4d"
+
+NOISE = """
+import logging, sys, warnings
+logging.basicConfig()
+quiet = {name}
+def {name}(*arguments):
+    warnings.warn("a warning")
+    logging.error("a log line")
+    print("a print", file=sys.stderr)
+    quiet(*arguments)
+"""
+
+
+def solved_noisily(entry):
+    """A student's solved sheet, whose function also writes to stderr in three ways."""
+    sheet = Sheet(entry.name, student="8", seed=SEED)
+    made = notebooks.for_instructor(entry, sheet)
+    for cell in made["cells"]:
+        name = notebooks.question_of(cell)
+        if name and isinstance(sheet.question(name).form, Program):
+            notebooks.put(cell, notebooks.text_of(cell) + NOISE.format(name=name))
+    return made
 
 
 @pytest.mark.slow
@@ -28,10 +54,15 @@ def test_nbgrader_generates_and_grades_each_source(name, tmp_path):
     # A student whose numbers are others: the cell that names the seed stays as it was handed in.
     own = notebooks.dumps(notebooks.for_student(entry, Sheet(name, student="7", seed="7")))
     course.put(own, "submitted", "own")
+    course.put(notebooks.dumps(solved_noisily(entry)), "submitted", "solved")
+    # nbgrader finds a notebook only under the name of its source.
+    course.put(source, "submitted", "misnamed", name="sheet-7.ipynb")
     course.run("autograde")
     points = float(sum(each.points for each in entry.questions()))
     assert course.scores() == {
         "nothing": (0.0, points),
         "everything": (points, points),
         "own": (0.0, points),
+        "solved": (points, points),
+        "misnamed": (0.0, points),
     }

@@ -1,0 +1,118 @@
+"""Decide which value counts when a notebook sets the variable of a question more than once.
+
+The last answer counts. These are not answers, and so do not replace one:
+
+- `None` and the unchanged starter code, as in a duplicated cell;
+- a value of the wrong form, such as a list where a number is asked for;
+- what a finished `for` loop left in its variable, unless there is nothing else.
+
+If the code cells give no answer, one is taken from a Markdown or raw cell, or from the rest of a
+cell that failed, provided that those cells agree.
+
+The choice never depends on which value is right, so giving several answers gains nothing.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from redislab.sheets.forms import Form, FormError
+from redislab.sheets.sandbox import Function, Strange, Value
+
+
+@dataclass(frozen=True)
+class Chosen:
+    """The answer to one question.
+
+    Attributes:
+        value: the one that is judged; None if there is none.
+        note: why, if that is not obvious.
+        rival: another answer in the notebook, which does not count.
+    """
+
+    value: Value | None
+    note: str = ""
+    rival: Value | None = None
+
+
+def is_answer(form: Form, value: Value) -> bool:
+    """Whether a value is the student's own, and has the form that the question asks for."""
+    if value.answer is None or value.is_starter:
+        return False
+    try:
+        form.read(value.answer)
+    except FormError:
+        return False
+    return True
+
+
+def shown(form: Form, answer: Any) -> str:
+    """Render an answer for feedback, whatever its form. A function is shown as its code."""
+    if answer is None:
+        return ""
+    if isinstance(answer, Function):
+        return answer.code
+    if isinstance(answer, Strange):
+        return f"an object of type {answer.kind}"
+    try:
+        return form.show(form.read(answer))[:2000]
+    except (TypeError, ValueError):
+        return str(answer)[:2000]
+
+
+def choose(name: str, form: Form, values: Sequence[Value], code_cells: int) -> Chosen:
+    """Apply the rule of this module.
+
+    Args:
+        name: of the question.
+        form: of its answer.
+        values: that the variable had, in order.
+        code_cells: how many the notebook has.
+    """
+    ran = [each for each in values if not each.is_recovered]
+    answers = [each for each in ran if is_answer(form, each)]
+    if not answers:
+        recovered = [each for each in values if each.is_recovered and is_answer(form, each)]
+        if recovered:
+            return _choose_recovered(form, recovered, code_cells)
+        # An attempt of the wrong form gets more useful feedback than a blank does.
+        attempts = [each for each in ran if each.answer is not None and not each.is_starter]
+        candidates = attempts or ran
+        return Chosen(candidates[-1] if candidates else None)
+    deliberate = [each for each in answers if not each.is_leftover] or answers
+    chosen, last = deliberate[-1], ran[-1]
+    graded = f"The last answer before that, {_brief(chosen)}, was graded."
+    if last.is_starter or last.answer is None:
+        return Chosen(chosen, f"The variable {name} is reset, perhaps by a copied cell. {graded}")
+    if last is not chosen:
+        rival = last if is_answer(form, last) else None
+        return Chosen(chosen, f"The variable {name} is later reused. {graded}", rival)
+    # Steps within one cell are a calculation, not several answers.
+    earlier = {each.cell: each for each in deliberate if each.cell != chosen.cell}.values()
+    others = [each for each in earlier if shown(form, each.answer) != shown(form, chosen.answer)]
+    if others:
+        note = f"Several cells give different answers. The last, {_brief(chosen)}, was graded."
+        return Chosen(chosen, note, others[0])
+    if earlier:
+        return Chosen(chosen, "Several cells give the same answer. It was graded once.")
+    return Chosen(chosen)
+
+
+def _choose_recovered(form: Form, recovered: Sequence[Value], code_cells: int) -> Chosen:
+    # Code cells come first, and are better evidence than notes in Markdown.
+    in_code = [each for each in recovered if each.cell < code_cells]
+    by_cell = list({each.cell: each for each in in_code or recovered}.values())
+    where = "a cell that has an error" if in_code else "a Markdown or raw cell"
+    if len({shown(form, each.answer) for each in by_cell}) > 1:
+        note = "Cells that do not run give different answers, so none of them was graded."
+        return Chosen(None, note, by_cell[-1])
+    return Chosen(by_cell[-1], f"The answer is in {where}. It was graded anyway.")
+
+
+def _brief(value: Value) -> str:
+    if isinstance(value.answer, Function):
+        return "the function shown in the feedback"
+    text = " ".join(str(value.answer).split())
+    return f'"{text}"' if len(text) <= 40 else f'"{text[:37]}..."'

@@ -1,0 +1,200 @@
+"""Translate the text of a notebook's cell into Python statements, without IPython.
+
+A magic that wraps Python (`%%time`, `%time x = ...`) is replaced by that Python. Any other magic or
+shell escape becomes a call of `get_ipython()`, which `interpreter.py` provides. Line numbers stay.
+"""
+
+from __future__ import annotations
+
+import ast
+import re
+from collections.abc import Iterator
+from contextlib import suppress
+from dataclasses import dataclass
+
+from redislab.sheets.messages import worded
+
+# Magics whose argument or body is Python.
+_WRAPPERS = frozenset({"time", "timeit", "prun", "capture", "memit"})
+_OPTIONS = re.compile(r"^(?:(?:-[nrplsTDv]\s*\S+|-[a-z]+|--[\w-]+)(?:\s+|$))*")
+_ASSIGNED = r"(?P<target>[\w.,\[\]()*'\" ]+?\s*=\s*)?"
+_ESCAPE = re.compile(rf"(?P<indent>\s*){_ASSIGNED}(?P<sign>%%|%|!)(?P<rest>(?!=).*)", re.DOTALL)
+_HELP = re.compile(r"(\s*)(?:\?.*|[\w.*%\[\]]+\?\??)\s*")
+_AUTOMAGIC = re.compile(r"(\s*)((?:pip3?|conda|mamba) +(?:-\S+ +)*[a-z]\w+(?: .*)?|ls|pwd)\s*")
+_EXPORTED = re.compile(r"(\s*)get_ipython\(\)\.run_(line|cell)_magic(\(.*\))\s*")
+_TOKEN = re.compile(
+    r"""\#[^\n]*|'''(?:\\.|[^\\])*?'''|\"\"\"(?:\\.|[^\\])*?\"\"\"|'(?:\\.|[^\\'\n])*'"""
+    r"""|"(?:\\.|[^\\"\n])*"|\\\n|[][(){}\n]""",
+    re.DOTALL,
+)
+_CONTINUES = re.compile(r"\s|#|$|(?:else|elif|except|finally)\b")
+
+
+@dataclass(frozen=True)
+class Statement:
+    """A top-level statement of a cell.
+
+    Attributes:
+        node: its syntax tree.
+        text: its source.
+    """
+
+    node: ast.stmt
+    text: str
+
+
+@dataclass(frozen=True)
+class Parsed:
+    """A cell as statements.
+
+    Attributes:
+        statements: all that are valid Python.
+        error: the syntax error that keeps the cell as a whole from running; empty if there is none.
+    """
+
+    statements: tuple[Statement, ...]
+    error: str = ""
+
+
+def parse(text: str) -> Parsed:
+    """Split a code cell into statements."""
+    text = re.sub(r"\r\n?", "\n", text)
+    with suppress(SyntaxError, ValueError, RecursionError, MemoryError):
+        if "_magic(" not in text:
+            return Parsed(_statements(text))
+    lines = list(_translated(text))
+    try:
+        return Parsed(_statements("".join(lines)))
+    except (SyntaxError, ValueError, RecursionError, MemoryError) as failure:
+        error = worded(failure).replace("<unknown>, ", "")
+    blocks: list[str] = []
+    for line in lines:
+        if blocks and (_CONTINUES.match(line) or re.fullmatch(r"(@.*\n)+", blocks[-1])):
+            blocks[-1] += line
+        else:
+            blocks.append(line)
+    found: list[Statement] = []
+    for block in blocks:
+        with suppress(SyntaxError, ValueError, RecursionError, MemoryError):
+            found += _statements(block)
+    return Parsed(tuple(found), error)
+
+
+def code_in_prose(text: str) -> str:
+    """Remove the Markdown around code: fences, and backticks that enclose a line."""
+    text = re.sub(r"^[ \t]*(?:```|~~~).*$", "", text, flags=re.MULTILINE)
+    return re.sub(r"^`(.+)`[ \t]*$", r"\1", text, flags=re.MULTILINE)
+
+
+def binds(node: ast.AST) -> set[str]:
+    """Return the names that a statement assigns in its own scope."""
+    if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef | ast.ClassDef):
+        return {node.name}
+    if isinstance(node, ast.Name):
+        return {node.id} if isinstance(node.ctx, ast.Store) else set()
+    if isinstance(node, ast.Lambda | ast.comprehension):
+        return set()
+    return {name for child in ast.iter_child_nodes(node) for name in binds(child)}
+
+
+def is_leftover(node: ast.stmt, name: str) -> bool:
+    """Whether a statement only uses a name as the variable of loops that run to their end."""
+    loops = [
+        each for each in ast.walk(node) if isinstance(each, ast.For) and name in binds(each.target)
+    ]
+    stores = sum(
+        isinstance(each, ast.Name) and each.id == name and isinstance(each.ctx, ast.Store)
+        for each in ast.walk(node)
+    )
+    searches = any(isinstance(each, ast.Break) for loop in loops for each in ast.walk(loop))
+    return 0 < len(loops) == stores and not searches
+
+
+def _statements(code: str) -> tuple[Statement, ...]:
+    lines = code.split("\n")
+    found = []
+    for node in ast.parse(code).body:
+        first = min(each.lineno for each in (node, *getattr(node, "decorator_list", ())))
+        found.append(Statement(node, "\n".join(lines[first - 1 : node.end_lineno])))
+    return tuple(found)
+
+
+def _translated(text: str) -> Iterator[str]:
+    """Yield the logical lines of a cell as Python."""
+    text, position = _unindented(text) + "\n", 0
+    while position < len(text):
+        end = text.index("\n", position) + 1
+        line = text[position : end - 1]
+        escape = _ESCAPE.fullmatch(line)
+        if escape and escape["sign"] == "%%":
+            name, _, options = escape["rest"].partition(" ")
+            yield from _cell_magic(name.strip(), options.strip(), text[end:])
+            return
+        if found := _HELP.fullmatch(line) or _AUTOMAGIC.fullmatch(line):
+            is_variable = line.strip() in {"ls", "pwd"} and bool(found[1])
+            yield f"{line}\n" if is_variable else f"{found[1]}pass\n"
+        elif escape and not (escape["sign"] == "%" and _name(escape["rest"]) in _WRAPPERS):
+            while text[end - 2 : end] == "\\\n" and end < len(text):
+                end = text.index("\n", end) + 1
+            command = escape["rest"].strip()
+            arguments = (_name(command), command.partition(" ")[2])
+            call = f"system({command!r})" if escape["sign"] == "!" else f"run_line_magic{arguments}"
+            yield f"{escape['indent']}{escape['target'] or ''}get_ipython().{call}"
+            yield "\n" * text.count("\n", position, end)
+        else:
+            end = _end_of_logical_line(text, position)
+            yield from _unwrapped(text[position:end])
+        position = end
+
+
+def _name(command: str) -> str:
+    return command.strip().partition(" ")[0]
+
+
+def _unwrapped(line: str) -> Iterator[str]:
+    """Remove a `%time` from a line, also in the form that an export as a script gives it."""
+    if exported := _EXPORTED.fullmatch(line):
+        with suppress(SyntaxError, ValueError, TypeError):
+            name, options, *body = map(str, ast.literal_eval(exported[3]))
+            if name in _WRAPPERS and body and not exported[1]:
+                yield from _cell_magic(name, options, body[0])
+                return
+            if name in _WRAPPERS:
+                line = f"{exported[1]}%{name} {options}\n"
+    if escape := _ESCAPE.fullmatch(line):
+        code = _OPTIONS.sub("", escape["rest"].strip().partition(" ")[2].strip()) or "None"
+        line = f"{escape['indent']}{escape['target'] or ''}{code}\n"
+    yield line
+
+
+def _cell_magic(name: str, options: str, body: str) -> Iterator[str]:
+    if name not in _WRAPPERS:
+        yield f"get_ipython().run_cell_magic({name!r}, {options!r}, {body[:-1]!r})\n"
+        return
+    rest = _OPTIONS.sub("", options)
+    if name == "capture" and rest.isidentifier():
+        yield f"{rest} = get_ipython().run_line_magic('capture', '')\n"
+    else:
+        yield f"{rest if name == 'timeit' else ''}\n"  # its first line is setup code
+    yield from _translated(body)
+
+
+def _unindented(text: str) -> str:
+    """Remove prompts and the first line's indentation, as IPython does with pasted code."""
+    if re.match(r"\s*>>> ", text):
+        text = re.sub(r"^[ \t]*(?:>>>|\.\.\.)(?: |$)", "", text, flags=re.MULTILINE)
+    elif re.match(r"\s*In \[\d+\]: ", text):
+        text = re.sub(r"^[ \t]*(?:In \[\d+\]|\.{3,}): ?", "", text, flags=re.MULTILINE)
+    indent = re.match(r"(?:[ \t]*\n)*([ \t]*)", text)
+    assert indent is not None, "the pattern matches any text"
+    return re.sub(rf"^{indent[1]}", "", text, flags=re.MULTILINE)
+
+
+def _end_of_logical_line(text: str, start: int) -> int:
+    """Find the first line break outside of strings and brackets."""
+    depth = 0
+    for token in _TOKEN.finditer(text, start):
+        if token[0] == "\n" and depth <= 0:
+            return token.end()
+        depth += (token[0] in {"(", "[", "{"}) - (token[0] in {")", "]", "}"})
+    return text.index("\n", start) + 1  # an unclosed bracket spoils only its own line

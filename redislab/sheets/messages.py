@@ -1,0 +1,107 @@
+"""Messages between a student's code and the grader: lines of JSON that hold only plain data."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable
+from numbers import Integral, Real
+from typing import Any, BinaryIO
+
+LINE_MAX = 8_000_000
+"""The longest line, in bytes."""
+
+ENDLESS = "it seems to be in an endless loop, and was stopped"
+"""How every limit on running time begins its message."""
+
+Message = dict[str, Any]
+
+
+class WireError(Exception):
+    """The other process is gone, or sent something that is not a message."""
+
+
+class EnoughError(BaseException):
+    """Stops a student's function that does not finish. `except Exception` does not catch it."""
+
+
+class GraderError(Exception):
+    """The grader or its lab failed, so nothing is known about the answer."""
+
+
+class Wire:
+    """One end of the connection between two processes.
+
+    Args:
+        reader: what the other process writes to.
+        writer: what it reads from.
+    """
+
+    def __init__(self, reader: BinaryIO, writer: BinaryIO) -> None:
+        self._reader = reader
+        self._writer = writer
+
+    def send(self, **message: Any) -> None:
+        """Send a message.
+
+        Raises:
+            WireError: The other process is gone.
+        """
+        try:
+            self._writer.write(json.dumps(message).encode() + b"\n")
+            self._writer.flush()
+        except (OSError, ValueError) as failure:
+            raise WireError(str(failure)) from failure
+
+    def receive(self) -> Message:
+        """Wait for the next message.
+
+        Raises:
+            WireError: The other process is gone, or did not send a message.
+        """
+        try:
+            message = json.loads(self._reader.readline(LINE_MAX))
+        except (OSError, ValueError, RecursionError) as failure:
+            raise WireError(str(failure)) from failure
+        if not isinstance(message, dict):
+            raise WireError("not a message")
+        return message
+
+
+def _refuse(value: Any) -> Any:
+    raise TypeError(f"the lab takes numbers, text, bytes and lists, not {type(value).__name__}")
+
+
+def packed(value: Any, describe: Callable[[Any], Message] = _refuse) -> Any:
+    """Convert a value to what JSON can hold; `describe` converts anything that is not data."""
+    if value is None or isinstance(value, bool | str):
+        return value
+    if isinstance(value, Real):
+        return int(value) if isinstance(value, Integral) else float(value)
+    if isinstance(value, bytes | bytearray | memoryview):
+        return {"bytes": bytes(value).decode("latin-1")}
+    if isinstance(value, tuple | list | set | frozenset):
+        return [packed(each, describe) for each in value]
+    if isinstance(value, dict):
+        return {"pairs": [[packed(k, describe), packed(v, describe)] for k, v in value.items()]}
+    return describe(value)
+
+
+def unpacked(value: Any, stand_in: Callable[[Message], Any] = _refuse) -> Any:
+    """Reverse `packed`; `stand_in` builds an object from its description."""
+    if isinstance(value, list):
+        return [unpacked(each, stand_in) for each in value]
+    if isinstance(value, dict):
+        if "bytes" in value:
+            return str(value["bytes"]).encode("latin-1")
+        if "pairs" in value:
+            return {unpacked(k, stand_in): unpacked(v, stand_in) for k, v in value["pairs"]}
+        return stand_in(value)
+    return value
+
+
+def worded(failure: BaseException) -> str:
+    """Describe an exception in one line."""
+    text = " ".join(str(failure).split())[:300]
+    if isinstance(failure, EnoughError | GraderError):
+        return text
+    return f"{type(failure).__name__}: {text}".removesuffix(": ")

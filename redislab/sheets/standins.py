@@ -1,0 +1,335 @@
+"""The student's side of `wires.run_program`: stand-ins for the trial's objects and its clock.
+
+A client is a stock `redis.Redis` whose socket forwards bytes to the lab. So every method, pipeline,
+exception class and return type is redis-py's own. Nothing here needs threads or signals.
+"""
+
+from __future__ import annotations
+
+import builtins
+import dis
+import math
+import sys
+import time
+from collections.abc import Callable, Iterator
+from contextlib import suppress
+from functools import partial
+from random import Random
+from types import (
+    BuiltinFunctionType,
+    CodeType,
+    FrameType,
+    FunctionType,
+    MethodType,
+    SimpleNamespace,
+)
+from typing import Any
+
+import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
+
+from redislab.sheets.messages import ENDLESS, EnoughError, Message, packed, unpacked, worded
+from redislab.worlds.clock import use_clock
+from redislab.worlds.common import stock_client
+from redislab.worlds.sim import blocking
+from redislab.worlds.sim.client import POLL_SECONDS, SeededBackoff, blocking_connections
+from redislab.worlds.sim.world import EPOCH
+
+CLIENT_OPTIONS = (
+    *("host", "port", "db", "username", "password", "client_name", "protocol"),
+    *("socket_timeout", "socket_connect_timeout", "decode_responses", "encoding"),
+)
+"""The options that a stand-in copies from the trial's client."""
+
+LINES_MAX = 5_000_000
+"""The lines of a student's own code that one call may execute."""
+
+# A loop that only watches the clock must see it move: so many reads take so long.
+_SPIN_READS = 200
+_SPIN_SECONDS = 0.02
+_CHUNK_BYTES = 500_000
+_OBJECTS_MAX = 20_000
+# Python 3.11 compiles a one-line `while True: pass` to this, and reports no lines for it.
+_SELF_JUMP = bytes((dis.opmap["JUMP_BACKWARD"], 1))
+
+
+def call(
+    function: Callable[..., Any], order: Message, send: Callable[[Message], Message]
+) -> str | None:
+    """Call a student's function; return what went wrong, or None if it returned.
+
+    Args:
+        function: the student's.
+        order: from `Host.order`.
+        send: takes a request to the host, and returns its reply.
+    """
+    namespace = getattr(function, "__globals__", {})
+    run = _Run(send, order["now"], namespace)
+    arguments = unpacked(order["arguments"], run.stand_in)
+    with use_clock(run, namespace):
+        _rebind_captured(function, namespace)
+        try:
+            sys.settrace(run.trace)
+            function(*arguments)
+        except KeyboardInterrupt:
+            raise
+        except BaseException as failure:
+            return run.stopped or worded(failure)
+        else:
+            return run.stopped or None
+        finally:
+            sys.settrace(run.outer_trace)
+            run.finished = True
+
+
+def _is_students(names: dict[str, Any], namespace: dict[str, Any]) -> bool:
+    return names is namespace or names.get("__name__", "__main__") == "__main__"
+
+
+class _Run:
+    """One call of a student's function: its requests, its clock, and its count of lines."""
+
+    def __init__(
+        self, send: Callable[[Message], Message], now: float, namespace: dict[str, Any]
+    ) -> None:
+        self.now = now
+        self.stopped = ""
+        self.finished = False
+        self.outer_trace = sys.gettrace()
+        # The garbage collector may close a socket in the middle of a request, so that is reported
+        # with the next one. Clients are kept, so that the moment does not depend on the collector.
+        self.closed: list[int] = []
+        self._clients: list[redis.Redis] = []
+        self._send = send
+        self._namespace = namespace
+        self._random = Random(0)
+        self._lines = 0
+        self._reads = 0
+        self._asking = False
+
+    def ask(self, action: str, *arguments: Any) -> Any:
+        """Make a request, and return its result or raise its error."""
+        if self.finished:
+            raise RuntimeError("this belongs to an earlier call of your function, which has ended")
+        if not self.stopped:
+            request = {"do": action, "with": packed(arguments), "closed": self.closed}
+            self.closed, self._asking = [], True
+            sys.settrace(self.outer_trace)  # tracing would slow the simulation down
+            try:
+                reply = self._send(request)
+            finally:
+                self._asking = False
+                sys.settrace(self.trace)
+            if "stopped" not in reply:
+                if reply["now"] != self.now:
+                    self.now, self._reads = reply["now"], 0
+                if "error" in reply:
+                    raise _error_class(reply["error"])(*unpacked(reply["args"]))
+                return unpacked(reply["value"], self.stand_in)
+            self.stopped = reply["stopped"]
+        # A bare `except:` catches the error below, so the next line raises it again. Python turns
+        # tracing off whenever a trace function raises.
+        sys.settrace(self.trace)
+        frame: FrameType | None = sys._getframe()
+        while frame is not None and frame.f_code is not call.__code__:
+            frame.f_trace = self.trace(frame, "call", None)
+            frame = frame.f_back
+        raise EnoughError(self.stopped)
+
+    def trace(self, frame: FrameType, event: str, _: Any) -> Any:
+        """Count the student's lines. Unlike a timer, this gives the same result everywhere."""
+        if event == "call":
+            if not _is_students(frame.f_globals, self._namespace):
+                return None
+            if _SELF_JUMP in frame.f_code.co_code:
+                frame.f_trace_opcodes = True
+        elif event == "opcode" and frame.f_code.co_code.startswith(_SELF_JUMP, frame.f_lasti):
+            self.stopped = ENDLESS
+            raise EnoughError(self.stopped)
+        if event == "line":
+            self._lines += 1
+            if self._lines > LINES_MAX and not self.stopped:
+                self.stopped = f"{ENDLESS} after {LINES_MAX:,} steps"
+            if self.stopped:
+                raise EnoughError(self.stopped)
+        return self.trace
+
+    def time(self) -> float:
+        return EPOCH + self.monotonic()
+
+    def monotonic(self) -> float:
+        if not self._asking:
+            self._reads += 1
+            if self._reads >= _SPIN_READS:
+                self.sleep(_SPIN_SECONDS)
+        return self.now
+
+    def sleep(self, seconds: float) -> None:
+        if math.isnan(seconds) or seconds < 0:
+            raise ValueError("sleep length must be non-negative")
+        # Never zero, so that a loop that waits for a deadline reaches it.
+        self.ask("sleep", max(float(seconds), POLL_SECONDS))
+
+    def stand_in(self, description: Message) -> Any:
+        """Build the stand-in for one of the trial's objects."""
+        if "client" in description:
+            self._clients.append(self._client(description))
+            return self._clients[-1]
+        if "iterator" in description:
+            return self._items(description["iterator"])
+        return lambda *args, **kwargs: self.ask("call", description["function"], args, kwargs)
+
+    def _items(self, number: int) -> Iterator[Any]:
+        with suppress(StopIteration):
+            while True:
+                yield self.ask("next", number)
+
+    def _client(self, description: Message) -> redis.Redis:
+        backoff = SeededBackoff(self._random) if description["backoff"] else NoBackoff()
+        options = {**description["options"], "retry": Retry(backoff, description["retries"])}
+        driver: Any = _Driver(self, self._random)
+
+        def connect(connection: Any) -> _Socket:
+            opened = self.ask("connect", description["client"], connection.socket_connect_timeout)
+            return _Socket(self, *opened, timeout=connection.socket_timeout)
+
+        base = blocking_connections(driver, options)
+        connection = type("LabConnection", (base,), {"_connect": connect})
+        return stock_client(connection, options.pop("host"), options.pop("port"), options)
+
+
+def _error_class(name: str) -> type[BaseException]:
+    if name == "EnoughError":
+        return EnoughError
+    if name.startswith("redis."):
+        return getattr(redis.exceptions, name.removeprefix("redis."), redis.RedisError)
+    return getattr(builtins, name, ValueError)
+
+
+class _Driver:
+    """What redis-py's retries, locks and subscriptions need of the simulation's driver and loop."""
+
+    patience_seconds = math.inf  # the host enforces the limit
+    one_thread = SimpleNamespace(note_use=lambda: None)
+
+    def __init__(self, run: _Run, random: Random) -> None:
+        self._run = run
+        self.random = self.tokens = random
+        self.loop = self
+        self.stuck_on_locks: set[Any] = set()
+        blocking.install()
+
+    @property
+    def now(self) -> float:
+        return self._run.now
+
+    def time(self) -> float:
+        return self._run.now
+
+    def sleep(self, seconds: float, ready: Callable[[], bool] | None = None) -> None:
+        self._run.sleep(seconds)
+
+    def wait(self, ready: Callable[[], bool], seconds: float | None) -> None:
+        self._run.ask("sleep", seconds)
+
+
+class _Socket:
+    """Forwards to a `BlockingSocket` of the host."""
+
+    def __init__(
+        self, run: _Run, number: int, own: list[Any], peer: list[Any], *, timeout: float | None
+    ) -> None:
+        self._run = run
+        self._number = number
+        self._own, self._peer = tuple(own), tuple(peer)
+        self._timeout = timeout
+
+    @property
+    def pending(self) -> bool:
+        return bool(self._run.ask("pending", self._number))
+
+    def settimeout(self, timeout: float | None) -> None:
+        self._timeout = timeout
+
+    def recv(self, size: int) -> bytes:
+        return bytes(self._run.ask("receive", self._number, self._timeout, size))
+
+    def sendall(self, data: bytes) -> None:
+        for start in range(0, len(data), _CHUNK_BYTES):
+            self._run.ask("send", self._number, self._timeout, data[start : start + _CHUNK_BYTES])
+
+    def shutdown(self, how: int) -> None:
+        """Leave it to `close`."""
+
+    def close(self) -> None:
+        self._run.closed.append(self._number)
+
+    def getsockname(self) -> tuple[Any, ...]:
+        return self._own
+
+    def getpeername(self) -> tuple[Any, ...]:
+        return self._peer
+
+    def fileno(self) -> int:
+        return -1
+
+
+def names_used(code: CodeType) -> Iterator[str]:
+    """Yield the global names and attributes that compiled code refers to, nested code included."""
+    yield from code.co_names
+    for each in code.co_consts:
+        if isinstance(each, CodeType):
+            yield from names_used(each)
+
+
+def _rebind_captured(function: Any, namespace: dict[str, Any]) -> None:
+    """Put the functions of `time` on the clock where `use_clock`, which sees only globals, can't.
+
+    That is in default arguments, closures, partials, attributes and containers that the function
+    can reach. The replacements stay, since they use the real clock outside `use_clock`.
+    """
+    pending, seen = [function], {id(function)}
+
+    def swapped(value: Any) -> Any:
+        if type(value) is BuiltinFunctionType and value.__self__ is time:
+            return getattr(time, value.__name__)
+        if type(value) is staticmethod and (inner := swapped(value.__func__)) is not value.__func__:
+            return staticmethod(inner)
+        if id(value) not in seen and len(seen) < _OBJECTS_MAX:
+            seen.add(id(value))
+            pending.append(value)
+        return value
+
+    def swap_in(items: Any, store: Callable[[Any, Any], None]) -> None:
+        for key, value in list(items):
+            if (new := swapped(value)) is not value:
+                store(key, new)
+
+    for thing in pending:  # grows on the way
+        kind = type(thing)
+        if kind is FunctionType:
+            for cell in thing.__closure__ or ():
+                with suppress(ValueError):  # an empty cell
+                    cell.cell_contents = swapped(cell.cell_contents)
+            if _is_students(thing.__globals__, namespace):
+                thing.__defaults__ = thing.__defaults__ and tuple(map(swapped, thing.__defaults__))
+                swapped(thing.__kwdefaults__)
+                for name in names_used(thing.__code__):
+                    swapped(thing.__globals__.get(name))
+        elif kind is partial:
+            swapped(thing.keywords)
+            state = swapped(thing.func), tuple(map(swapped, thing.args)), thing.keywords, None
+            thing.__setstate__(state)
+        elif kind in {MethodType, classmethod}:
+            swapped(thing.__func__)
+            swapped(getattr(thing, "__self__", None))
+        elif kind in {dict, list}:
+            swap_in(thing.items() if kind is dict else enumerate(thing), thing.__setitem__)
+        elif isinstance(thing, type):
+            if thing.__module__ == "__main__":
+                swap_in(vars(thing).items(), partial(setattr, thing))
+                swapped(list(thing.__bases__))
+        elif kind is SimpleNamespace or kind.__module__ == "__main__":
+            swapped(kind)
+            swapped(getattr(thing, "__dict__", None))

@@ -1,0 +1,194 @@
+"""A student's function behaves the same in a notebook and in the grader's sandbox."""
+
+import inspect
+import logging
+import sys
+import warnings
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
+
+from redislab.labs.replication import ReplicationLab
+from redislab.sheets import Sheet
+from redislab.sheets.handedin import HandedIn
+from redislab.sheets.messages import GraderError
+from redislab.sheets.questions import Verdict
+from redislab.sheets.sandbox import Limits, running
+from redislab.sheets.wires import Host, run_program
+
+HELPERS = """
+import datetime, functools, time, redis
+import time as t
+from time import monotonic, sleep
+from time import sleep as nap
+
+def pause(seconds, wait=time.sleep): wait(seconds)
+def keyword(seconds, *, wait=sleep): wait(seconds)
+def closure(wait): return lambda seconds: wait(seconds)
+enclosed = closure(time.sleep)
+bound = functools.partial(time.sleep, 7)
+table = {"wait": [time.sleep]}
+class Timer:
+    shared = staticmethod(time.sleep)
+    def __init__(self): self.own = time.sleep
+timer = Timer()
+def error_of(action):
+    try: action()
+    except Exception as error: return [type(error).__module__, type(error).__name__]
+def anything(action):
+    try: action()
+    except: pass
+"""
+
+# Each takes seven seconds of the lab's time.
+WAITS = {
+    "module": "time.sleep(7)",
+    "imported": "sleep(7)",
+    "renamed": "nap(3); t.sleep(4)",
+    "local": "from time import sleep as local; local(7)",
+    "default": "pause(3); keyword(4)",
+    "enclosure": "enclosed(7)",
+    "partial": "bound()",
+    "container": "table['wait'][0](7)",
+    "attributes": "timer.own(3); timer.shared(4)",
+    "deadline": "end = time.time() + 6.99\n while time.time() < end: sleep(0.5)",
+    "spin": "end = monotonic() + 7\n while monotonic() < end: pass",
+    "calendar": "end = datetime.datetime.now() + datetime.timedelta(seconds=6.9)\n"
+    " while datetime.datetime.now() < end: sleep(1)",
+    "blocked": "end = t.perf_counter() + 6.5\n while t.perf_counter() < end: r.blpop('none', 7)",
+}
+
+# An expression, and what stock redis-py makes of it.
+USES = {
+    "wait": ("r.set('a', 1), r.wait(1, 500), r.execute_command('WAIT', 1, 500)", (True, 1, 1)),
+    "keywords": ("r.set(name='a', value=1, ex=9), r.wait(num_replicas=1, timeout=9)", (True, 1)),
+    "pipeline": ("r.pipeline(False).incr('a').wait(1, 500).execute()", [1, 1]),
+    "transaction": ("r.transaction(lambda p: (p.multi(), p.incr('a')), 'a')", [1]),
+    "types": ("r.sadd('s', 1), r.smembers('s'), r.scan(0)", (1, {b"1"}, (0, [b"s"]))),
+    "duration": ("r.set('a', 1, ex=datetime.timedelta(minutes=1)), r.ttl('a')", (True, 60)),
+    "iterator": ("r.mset({'a': 1}), list(r.scan_iter())", (True, [b"a"])),
+    "instance": ("isinstance(r, redis.Redis), r.get_connection_kwargs()['port']", (True, 6379)),
+    "lock": ("r.lock('l', 2).acquire(), r.lock('l').acquire(blocking_timeout=5)", (True, True)),
+    "refused": ("error_of(lambda: copy.set('a', 1))", ["redis.exceptions", "ReadOnlyError"]),
+    "invalid": ("error_of(lambda: r.set('a', None))", ["redis.exceptions", "DataError"]),
+    "timeout": (
+        "error_of(lambda: copy.xread({'s': '$'}, block=0))",
+        ["redis.exceptions", "TimeoutError"],
+    ),
+    "arity": ("error_of(lambda: show(1, 2))", ["builtins", "TypeError"]),
+}
+
+ENDLESS = {
+    "empty": "while True: pass",
+    "counting": "n = 0\n while True:\n  n += 1",
+    "asleep": "while True:\n  try: sleep(100)\n  except: pass",
+    "forever": "r.blpop('none', 0)",
+    "calling": "while True: anything(lambda: show(1))",
+}
+
+BODIES = {
+    **WAITS,
+    **ENDLESS,
+    **{name: f"show(repr(({code})))" for name, (code, _) in USES.items()},
+    "files": "r.set('a', 1); r.save(); r.bgrewriteaof(); sleep(1)\n"
+    " show([error_of(lambda: r.execute_command(*words.split())) for words in ("
+    "'CONFIG SET dir .', 'DEBUG RELOAD', 'MODULE LOAD x', 'EVAL io.open(\"x\",\"w\") 0')])",
+}
+CELLS = (HELPERS, *(f"def f_{name}(r, copy, show):\n {body}" for name, body in BODIES.items()))
+
+
+@pytest.fixture(scope="module", params=["notebook", "grader"])
+def functions(request):
+    if request.param == "notebook":
+        names = {"__name__": "__main__"}
+        exec("\n".join(CELLS), names)
+        yield {name: names[f"f_{name}"] for name in BODIES}
+        return
+    work = HandedIn(Path("x"), CELLS, "1", 1, "", "")
+    with running(work, {f"f_{name}": "" for name in BODIES}, Limits()) as sandbox:
+        yield {name: sandbox.values[f"f_{name}"][-1].answer for name in BODIES}
+
+
+def run(function):
+    """Return what a function shows, and how long it takes on the lab's clock."""
+    shown = []
+    with ReplicationLab(replicas=1) as lab:
+        master, replica = lab.nodes.values()
+        clients = [
+            lab.client(node, socket_timeout=timeout, retry=Retry(NoBackoff(), 0))
+            for node, timeout in ((master, None), (replica, 1))
+        ]
+        began = lab.now
+        run_program(function, *clients, shown.append, sleep=lab.run_for)
+        return shown, lab.now - began
+
+
+@pytest.mark.parametrize("name", WAITS)
+def test_waiting_takes_the_labs_time(functions, name):
+    assert run(functions[name])[1] == pytest.approx(7, abs=0.2)
+
+
+@pytest.mark.parametrize("name", USES)
+def test_a_client_is_stock_redis_py(functions, name):
+    assert run(functions[name])[0] == [repr(USES[name][1])]
+
+
+@pytest.mark.parametrize("name", ENDLESS)
+def test_an_endless_loop_is_stopped_and_called_that(functions, name, monkeypatch):
+    monkeypatch.setattr("redislab.sheets.wires.REQUESTS_MAX", 500)
+    monkeypatch.setattr("redislab.sheets.wires.SECONDS_MAX", 30)
+    tracer = sys.gettrace()
+    with pytest.raises(RuntimeError, match="endless loop"):
+        run(functions[name])
+    assert sys.gettrace() is tracer
+
+
+def test_commands_do_not_reach_real_files(functions, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    assert run(functions["files"])[0] == [[["redis.exceptions", "ResponseError"]] * 4]
+    assert list(tmp_path.iterdir()) == []
+
+
+def test_the_host_calls_no_method_of_a_client():
+    with ReplicationLab(replicas=0) as lab:
+        host = Host(lab.run_for, None)
+        host.order((lab.client(),))
+        methods = [name for name, _ in inspect.getmembers(redis.Redis, callable)]
+        requests = [{"do": name, "with": [0]} for name in methods]
+        requests += [{}, {"do": "call", "with": [0, [], {"pairs": []}]}, {"do": "next", "with": 5}]
+        assert [each for each in requests if "error" not in host.handle(each)] == []
+
+
+def test_a_failure_of_the_lab_is_not_blamed_on_the_function():
+    def broken():
+        raise RuntimeError("a bug in the trial")
+
+    def careful(ask):
+        with pytest.raises(BaseException, match="the lab failed"):
+            ask()
+
+    with pytest.raises(GraderError, match="a bug in the trial"):
+        run_program(careful, broken, sleep=lambda _: None)
+
+
+def test_nothing_that_a_trial_warns_logs_or_prints_reaches_stderr(capsys):
+    def trial(numbers, answer):
+        warnings.warn("a warning", stacklevel=1)
+        logger.error("a log line")
+        sys.stderr.write("a print")
+        return Verdict(1.0, "Right.")
+
+    logger = logging.getLogger(__name__)
+    logger.addHandler(handler := logging.StreamHandler())
+    sheet = Sheet("3")
+    sheet.questions["patience"] = replace(sheet.question("patience"), trial=trial)
+    with warnings.catch_warnings(record=True, action="always") as caught:
+        assert sheet.check("patience", 5000).state == "right"
+        assert sheet.grade("patience", 5000) == sheet.question("patience").points
+    logger.error("afterwards")
+    logger.removeHandler(handler)
+    assert (caught, capsys.readouterr().err) == ([], "afterwards\n")
