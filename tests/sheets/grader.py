@@ -49,9 +49,9 @@ class Course:
         for name in ("source", "submitted"):
             (folder / name).mkdir()
 
-    def put(self, text, *where, name="sheet.ipynb"):
+    def put(self, text, *where):
         """Write a notebook below the course's folder."""
-        path = self.folder.joinpath(*where, self.assignment, name)
+        path = self.folder.joinpath(*where, self.assignment, "sheet.ipynb")
         path.parent.mkdir(parents=True)
         path.write_text(text, encoding="utf-8")
 

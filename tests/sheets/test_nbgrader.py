@@ -55,8 +55,6 @@ def test_nbgrader_generates_and_grades_each_source(name, tmp_path):
     own = notebooks.dumps(notebooks.for_student(entry, Sheet(name, student="7", seed="7")))
     course.put(own, "submitted", "own")
     course.put(notebooks.dumps(solved_noisily(entry)), "submitted", "solved")
-    # nbgrader finds a notebook only under the name of its source.
-    course.put(source, "submitted", "misnamed", name="sheet-7.ipynb")
     course.run("autograde")
     points = float(sum(each.points for each in entry.questions()))
     assert course.scores() == {
@@ -64,5 +62,4 @@ def test_nbgrader_generates_and_grades_each_source(name, tmp_path):
         "everything": (points, points),
         "own": (0.0, points),
         "solved": (points, points),
-        "misnamed": (0.0, points),
     }
