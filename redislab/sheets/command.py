@@ -1,47 +1,68 @@
-"""`redislab sheets`: makes exercise sheets for a class, grades them, and tells the answers."""
+"""The arguments and help of `redislab sheets`, which makes and grades exercise sheets."""
 
 from __future__ import annotations
 
 import argparse
 import os
 import sys
-from collections.abc import Sequence
 from pathlib import Path
 
-from redislab.sheets import grades as results
-from redislab.sheets import notebooks, printing
-from redislab.sheets.catalog import SHEETS, Entry, entry
-from redislab.sheets.classlist import ClassListError, Student, read_class, separator_of
-from redislab.sheets.grading import Grade, grade, sort_out
-from redislab.sheets.keys import KeyMissingError, key_of
+from redislab.sheets.archives import DEPTH_MAX, DOWNLOAD_MAX, UPLOAD_MAX
+from redislab.sheets.command_grade import grade_class
+from redislab.sheets.command_make import answers, list_sheets, make
+from redislab.sheets.handedin import BYTES_MAX
+from redislab.sheets.matching import VERSIONS_MAX
+from redislab.sheets.overrides import COLUMNS, DEFAULT_FILE, NOBODY
 from redislab.sheets.printing import PrintingError
+from redislab.sheets.results import VERSION_RULE
 from redislab.sheets.sandbox import Limits
-from redislab.sheets.seeds import plain_id, seed_of
-from redislab.sheets.sheet import Sheet
 
 _ABOUT = """\
-Exercise sheets with numbers of their own for every student, and a grader that knows the answers.
+Make exercise sheets with different numbers for every student, and grade them.
 
-The numbers come from the student, the sheet, and the key of your course. The right answers come
-from a simulation with the same numbers, so nobody has to write them down.
+The numbers depend on the student, the sheet and your course key. The grader gets the correct
+answers by running a simulation with the same numbers.
 """
 
 _EXAMPLES = """\
-Try it:
+examples:
   redislab sheets list
-  redislab sheets make 3 --student 4711             one sheet, here
+  redislab sheets make 3 --student 4711             make one sheet in this folder
   redislab sheets make 3 --students class.csv --out sheets/
-  redislab sheets answers 3 --student 4711          what is right on this sheet, and why
-  redislab sheets grade handed-in/ --students class.csv --out grades.csv
+  redislab sheets answers 3 --student 4711          show that student's answers
+  redislab sheets grade download.zip --students class.csv --out grades.csv --gradebook import.csv
 
-`class.csv` has a row for each student. Any separator, encoding and order of columns will do, as
-long as one column tells the students apart. The first `make` writes the key into `course.key`. Keep
-that file, and run the other commands in the same folder or name it with --key.
+class.csv has a row for each student, and can be your learning platform's export. The first `make`
+writes a secret key to course.key. Keep that file, and either run the other commands in the same
+folder or name it with --key.
+"""
+
+_GRADING = f"""\
+who gets which grade:
+  A file belongs to the uploader that Moodle, Canvas or Blackboard put in its name. Other files are
+  matched by a student's ID or folder in the path, and then by the ID on the sheet.
+  {VERSION_RULE}
+  A student who handed in nothing gets 0. A student with only an unreadable file or someone else's
+  sheet is marked NEEDS REVIEW, and gets no grade in the gradebook until you decide.
+
+overrides:
+  Write your decisions in {DEFAULT_FILE}, which is read on every run. Students see the reasons.
+    {",".join(COLUMNS)}
+    4711,3,,20,,Oral exam                     sets the total
+    4712,3,4,2.5,,Right idea                  sets question 4
+    4713,3,,,late/x.ipynb,Sent by email       assigns a file or folder to a student
+    {NOBODY},3,,,demo.ipynb,My own test         leaves a file out
+
+limits:
+  a notebook: {BYTES_MAX // 1_000_000} MB, and {VERSIONS_MAX} versions per student
+  a student's zip file: {UPLOAD_MAX.files:,} files and {UPLOAD_MAX.megabytes:,} MB unpacked
+  the whole download: {DOWNLOAD_MAX.files:,} files and {DOWNLOAD_MAX.megabytes:,} MB unpacked
+  zip files inside each other: {DEPTH_MAX} levels
 """
 
 
 def main(argv: list[str]) -> int:
-    """Run the command; returns the exit code: 1 for trouble with files, 2 for bad arguments."""
+    """Run the command. The exit code is 1 for a problem with files, and 2 for bad input."""
     parser = _parser()
     options = parser.parse_args(argv)
     if options.action is None:
@@ -49,7 +70,7 @@ def main(argv: list[str]) -> int:
         return 0
     try:
         code: int = options.action(options)
-    except (ClassListError, KeyMissingError, PrintingError, ValueError) as problem:
+    except (PrintingError, ValueError) as problem:
         sys.stderr.write(f"redislab sheets: {problem}\n")
         return 2
     except OSError as problem:
@@ -69,212 +90,116 @@ def _parser() -> argparse.ArgumentParser:
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     parser.set_defaults(action=None)
-    key = argparse.ArgumentParser(add_help=False)
-    key.add_argument(
-        "--key", help="the key of your course, or the file that has it (default: course.key)"
+    commands = parser.add_subparsers(title="commands", metavar="COMMAND")
+    commands.add_parser("list", help="list the sheets").set_defaults(action=list_sheets)
+    _add_make(commands.add_parser("make", help="make a notebook for each student"))
+    _add_grade(
+        commands.add_parser(
+            "grade",
+            help="grade the notebooks that students handed in",
+            epilog=_GRADING,
+            formatter_class=argparse.RawDescriptionHelpFormatter,
+        )
     )
-    actions = parser.add_subparsers(title="commands", metavar="COMMAND")
-
-    one = actions.add_parser("list", help="which sheets there are")
-    one.set_defaults(action=_list)
-
-    one = actions.add_parser("make", parents=[key], help="make sheets for students")
-    one.add_argument("sheet", help="which one, such as 3")
-    whose = one.add_mutually_exclusive_group(required=True)
-    whose.add_argument("--students", type=Path, metavar="CSV", help="the list of the class")
-    whose.add_argument("--student", metavar="ID", help="one student")
-    one.add_argument(
-        "--out", type=Path, default=Path(), metavar="DIR", help="where to (default: .)"
-    )
-    one.add_argument(
-        "--print", action="store_true", help="also for paper: HTML, and PDF with Chromium"
-    )
-    one.set_defaults(action=_make)
-
-    one = actions.add_parser("grade", parents=[key], help="grade what was handed in")
-    one.add_argument("folder", type=Path, help="where the notebooks are; folders in it count, too")
-    one.add_argument("--students", type=Path, metavar="CSV", help="the list of the class")
-    one.add_argument(
-        "--out", type=Path, metavar="CSV", help="the table of grades (default: only show it)"
-    )
-    one.add_argument(
-        "--feedback",
-        type=Path,
-        metavar="DIR",
-        help="the pages for the students (default: the folder 'feedback' beside the table)",
-    )
-    one.add_argument(
-        "--plain", action="store_true", help="a table for a learning platform, not a spreadsheet"
-    )
-    one.add_argument("--jobs", type=int, default=os.cpu_count() or 1, help="notebooks at a time")
-    one.add_argument(
-        "--seconds", type=float, default=Limits.cpu_seconds, help="of work for a notebook (90)"
-    )
-    one.set_defaults(action=_grade)
-
-    one = actions.add_parser(
-        "answers", parents=[key], help="the right answers of a student's sheet"
-    )
-    one.add_argument("sheet", help="which one, such as 3")
-    one.add_argument("--student", metavar="ID", required=True, help="whose sheet")
-    one.add_argument(
-        "--out",
-        type=Path,
-        metavar="FILE",
-        help="write the instructor's edition: .ipynb, .html, or .pdf",
-    )
-    one.set_defaults(action=_answers)
+    _add_answers(commands.add_parser("answers", help="show the answers to one student's sheet"))
     return parser
 
 
-def _say(text: str = "") -> None:
-    sys.stdout.write(f"{text}\n")
+def _add_make(parser: argparse.ArgumentParser) -> None:
+    parser.set_defaults(action=make)
+    add = parser.add_argument
+    add("sheet", help="the sheet to make, such as 3")
+    whose = parser.add_mutually_exclusive_group(required=True)
+    whose.add_argument("--students", type=Path, metavar="FILE", help="the class list")
+    whose.add_argument("--student", metavar="ID", help="a single student")
+    _add_columns(parser)
+    _add_key(parser)
+    add("--edition", type=int, metavar="N", help="the sheet's edition (default: the newest)")
+    add("--out", type=Path, default=Path(), metavar="DIR", help="the output folder (default: .)")
+    add("--print", action="store_true", help="also write HTML to print, and PDF with Chromium")
+    add("--force", action="store_true", help="overwrite notebooks even if they have answers")
 
 
-def _list(_: argparse.Namespace) -> int:
-    for each in SHEETS.values():
-        questions = each.questions()
-        points, minutes = (sum(getattr(q, of) for q in questions) for of in ("points", "minutes"))
-        about = f"{len(questions)} questions, {points} points, about {minutes} minutes"
-        _say(f"{each.name:<6} {each.title:<22} {about}")
-    return 0
-
-
-def _sheet_of(sheet: Entry, key: str, student: str) -> Sheet:
-    return Sheet(sheet.name, student=student, seed=seed_of(key, sheet.name, student))
-
-
-def _make(options: argparse.Namespace) -> int:
-    sheet = entry(options.sheet)
-    students = (
-        [Student(options.student.strip())]
-        if options.students is None
-        else read_class(options.students)
+def _add_grade(parser: argparse.ArgumentParser) -> None:
+    parser.set_defaults(action=grade_class)
+    add = parser.add_argument
+    add("folder", type=Path, metavar="HAND-INS", help="a folder, a zip file or a single notebook")
+    add("--students", type=Path, metavar="FILE", help="the class list")
+    _add_columns(parser)
+    _add_key(parser)
+    add("--sheet", help="grade only this sheet (default: every sheet that was handed in)")
+    add(
+        "--edition",
+        type=int,
+        metavar="N",
+        help="the edition that you handed out (default: the one that each notebook names)",
     )
-    if not students[0].id:
-        raise ValueError("--student is empty")
-    key, said = key_of(options.key, may_make=True)
-    if said:
-        _say(said)
-    options.out.mkdir(parents=True, exist_ok=True)
-    progress = _Progress("made", len(students))
-    for student in students:
-        own = _sheet_of(sheet, key, student.id)
-        made = notebooks.for_student(sheet, own)
-        path = options.out / f"sheet-{sheet.name}-{results.file_part(student.id)}.ipynb"
-        path.write_text(notebooks.dumps(made), encoding="utf-8")
-        if options.print:
-            _print(path, printing.page(sheet, own, made))
-        progress.step(student.id)
-    progress.end()
-    where = path if len(students) == 1 else options.out
-    _say(f"{len(students)} of sheet {sheet.name} ({sheet.title}): {where}")
-    return 0
+    add(
+        "--overrides",
+        type=Path,
+        metavar="CSV",
+        help=f"your own decisions, see below (default: {DEFAULT_FILE}, if it exists)",
+    )
+    add("--out", type=Path, metavar="CSV", help="write the table of grades to this file")
+    add("--plain", action="store_true", help="write that table for a program, not a spreadsheet")
+    add(
+        "--gradebook",
+        type=Path,
+        metavar="FILE",
+        help="write a file to import into the platform that the class list came from",
+    )
+    add(
+        "--gradebook-column",
+        metavar="HEADING",
+        help="the gradebook column to fill in (default: the one named after the sheet)",
+    )
+    add(
+        "--feedback",
+        type=Path,
+        metavar="DIR",
+        help="the folder for the students' feedback pages (default: 'feedback' beside the table)",
+    )
+    add(
+        "--jobs",
+        type=int,
+        default=os.cpu_count() or 1,
+        metavar="N",
+        help="how many notebooks to grade at once (default: one per core)",
+    )
+    add(
+        "--seconds",
+        type=float,
+        default=Limits.cpu_seconds,
+        help="the CPU time that one notebook may use (default: %(default)g)",
+    )
 
 
-def _print(path: Path, page: str) -> None:
-    """Write a page for print beside a notebook, and its PDF if there is a program for that."""
-    path.with_suffix(".html").write_text(page, encoding="utf-8")
-    if printing.browser() is not None:
-        printing.to_pdf(path.with_suffix(".html"), path.with_suffix(".pdf"))
+def _add_answers(parser: argparse.ArgumentParser) -> None:
+    parser.set_defaults(action=answers)
+    add = parser.add_argument
+    add("sheet", help="the sheet, such as 3")
+    add("--student", metavar="ID", required=True, help="the student whose numbers to use")
+    _add_key(parser)
+    add("--edition", type=int, metavar="N", help="the sheet's edition (default: the newest)")
+    add(
+        "--out",
+        type=Path,
+        metavar="FILE",
+        help="write the sheet with its solutions, as .ipynb, .html or .pdf",
+    )
+    add("--force", action="store_true", help="overwrite a notebook even if it has been edited")
 
 
-def _grade(options: argparse.Namespace) -> int:
-    if not options.folder.is_dir():
-        raise ValueError(f"{options.folder} is no folder")
-    if options.jobs < 1 or options.seconds <= 0:
-        raise ValueError("--jobs and --seconds must be above zero")
-    students = [] if options.students is None else read_class(options.students)
-    key, _ = key_of(options.key, may_make=False)
-    pile = sort_out(options.folder, key, students)
-    if not pile.tasks and not pile.strays:
-        raise ValueError(f"there is no notebook in {options.folder}")
-    private = [options.folder, Path("course.key"), *filter(None, (options.students, options.out))]
-    limits = Limits(seconds=4 * options.seconds, cpu_seconds=options.seconds)
-    progress = _Progress("graded", len(pile.tasks))
-    found = []
-    for each in grade(pile.tasks, jobs=options.jobs, limits=limits, private=private):
-        found.append(each)
-        progress.step(each.student.id)
-    progress.end()
-    found = _in_order(found, students)
-    _show(found)
-    for name, why in pile.strays.items():
-        _say(f"not graded: {name}: {why}")
-    if options.out is not None:
-        separator = "," if options.students is None else separator_of(options.students)
-        text = results.table(found, separator=separator, plain=options.plain)
-        options.out.parent.mkdir(parents=True, exist_ok=True)
-        options.out.write_text(text, encoding="utf-8-sig", newline="")
-        _say(f"Grades: {options.out}")
-    feedback = options.feedback or (options.out and options.out.parent / "feedback")
-    if feedback:
-        results.write_pages(found, feedback)
-        _say(f"A page for each student: {feedback}")
-    return 0
+def _add_columns(parser: argparse.ArgumentParser) -> None:
+    for option, content in (("--id-column", "student IDs"), ("--name-column", "names")):
+        parser.add_argument(
+            option,
+            metavar="COLUMN",
+            help=f"the heading or number of the column with the {content} (default: detected)",
+        )
 
 
-def _in_order(found: Sequence[Grade], students: Sequence[Student]) -> list[Grade]:
-    """The grades in the order of the class, with those who handed nothing in."""
-    if not students:
-        return sorted(found, key=lambda each: (each.sheet, plain_id(each.student.id)))
-    ordered = []
-    for sheet in sorted({each.sheet for each in found}):
-        there = {plain_id(each.student.id): each for each in found if each.sheet == sheet}
-        possible = next(iter(there.values())).possible
-        for student in students:
-            nothing = Grade(student, sheet, possible, notes=("nothing was handed in",))
-            ordered.append(there.get(plain_id(student.id), nothing))
-    return ordered
-
-
-def _show(found: Sequence[Grade]) -> None:
-    for each in found:
-        notes = f"  {'; '.join(each.notes)}" if each.notes else ""
-        who = f"{each.student.id} {each.student.name}".strip()
-        _say(f"{who:<28} sheet {each.sheet:<6} {each.points:>5g} of {each.possible}{notes}")
-
-
-def _answers(options: argparse.Namespace) -> int:
-    key, _ = key_of(options.key, may_make=plain_id(options.student) == "sample")
-    chosen = entry(options.sheet)
-    sheet = _sheet_of(chosen, key, options.student.strip())
-    if options.out is not None:
-        made = notebooks.for_instructor(chosen, sheet)
-        if options.out.suffix.lower() in {".html", ".pdf"}:
-            _print(options.out.with_suffix(".html"), printing.page(chosen, sheet, made))
-        else:
-            options.out.write_text(notebooks.dumps(made), encoding="utf-8")
-        _say(f"The instructor's edition: {options.out}")
-        return 0
-    titles = notebooks.headings(chosen)
-    for name, question in sheet.questions.items():
-        solved = sheet.solved(name)
-        _say(f"{titles[name]} ({question.points} points)")
-        for line in question.form.show(solved.answer).strip().splitlines():
-            _say(f"   {line}")
-        _say(f"   {solved.why}")
-        _say()
-    return 0
-
-
-class _Progress:
-    """Says on a terminal how far a long command is."""
-
-    def __init__(self, done: str, total: int) -> None:
-        self._done = done
-        self._total = total
-        self._count = 0
-        self._shows = sys.stderr.isatty() and total > 1
-
-    def step(self, what: str) -> None:
-        """One more is done."""
-        self._count += 1
-        if self._shows:
-            sys.stderr.write(f"\r\x1b[K{self._count} of {self._total} {self._done}: {what}")
-            sys.stderr.flush()
-
-    def end(self) -> None:
-        """All are."""
-        if self._shows:
-            sys.stderr.write("\r\x1b[K")
+def _add_key(parser: argparse.ArgumentParser) -> None:
+    parser.add_argument(
+        "--key", help="the file with your course key, or the key itself (default: course.key)"
+    )

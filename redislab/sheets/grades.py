@@ -6,11 +6,16 @@ import csv
 import io
 import re
 import zlib
+from collections import defaultdict
 from collections.abc import Sequence
+from dataclasses import dataclass
 from pathlib import Path
 
 from redislab.sheets.feedback import page
-from redislab.sheets.records import Grade
+from redislab.sheets.records import Grade, Mark
+
+HELD = "NEEDS REVIEW"
+"""Marks a grade that stays out of the gradebook."""
 
 
 def table(grades: Sequence[Grade], *, separator: str = ",", plain: bool = False) -> str:
@@ -22,6 +27,7 @@ def table(grades: Sequence[Grade], *, separator: str = ",", plain: bool = False)
             that wants the one also wants the other.
         plain: Writes all text as it is, for a learning platform. Otherwise text that a spreadsheet
             would calculate with, or strip of its zeros, is written so that it stays text.
+            It also leaves out the provisional points of a grade that needs review.
     """
     most = max((len(grade.marks) for grade in grades), default=0)
     point = "," if separator == ";" else "."
@@ -33,9 +39,64 @@ def table(grades: Sequence[Grade], *, separator: str = ",", plain: bool = False)
     for grade in grades:
         numbers = [grade.points, grade.possible, *(mark.points for mark in grade.marks)]
         shown = [f"{number:g}".replace(".", point) for number in numbers]
-        blank = [""] * (most - len(grade.marks))
+        if grade.held and (plain or not grade.marks):
+            shown = ["", shown[1]]
+        blank = [""] * (most + 2 - len(shown))
         who = (said(grade.student.id), said(grade.student.name), grade.sheet)
-        writer.writerow([*who, *shown, *blank, said("; ".join(grade.notes))])
+        writer.writerow([*who, *shown, *blank, said(notes_for_instructor(grade))])
+    return out.getvalue()
+
+
+def notes_for_instructor(grade: Grade) -> str:
+    """Return everything that is noted about a grade, on one line."""
+    notes = dict.fromkeys((*grade.remarks, *grade.notes))
+    text = "; ".join(" ".join(each.split()).rstrip(".") for each in notes)
+    return f"{HELD}: {text}" if grade.held else text
+
+
+@dataclass(frozen=True)
+class QuestionResult:
+    """How the class did on one question. The last four fields count students."""
+
+    sheet: str
+    number: int
+    question: str
+    possible: int
+    mean: float
+    full: int
+    partial: int
+    zero: int
+    blank: int
+
+
+def by_question(grades: Sequence[Grade]) -> list[QuestionResult]:
+    """Summarize each question over the graded notebooks that do not need review."""
+    groups: dict[tuple[str, int, str, int], list[Mark]] = defaultdict(list)
+    for grade in grades:
+        for number, mark in enumerate(() if grade.held else grade.marks, 1):
+            groups[grade.sheet, number, mark.question, mark.possible].append(mark)
+    return [
+        QuestionResult(
+            *question,
+            mean=round(sum(mark.points for mark in marks) / len(marks), 2),
+            full=sum(mark.points == mark.possible for mark in marks),
+            partial=sum(0 < mark.points < mark.possible for mark in marks),
+            zero=sum(not mark.points and bool(mark.answer) for mark in marks),
+            blank=sum(not mark.points and not mark.answer for mark in marks),
+        )
+        for question, marks in sorted(groups.items())
+    ]
+
+
+def question_table(results: Sequence[QuestionResult], *, separator: str = ",") -> str:
+    """Return the results per question as CSV, with numbers as in `table`."""
+    out = io.StringIO()
+    writer = csv.writer(out, delimiter=separator, lineterminator="\r\n")
+    writer.writerow(["sheet", "question", "name", "mean", "of", "full", "partial", "zero", "blank"])
+    for each in results:
+        mean = f"{each.mean:g}".replace(".", "," if separator == ";" else ".")
+        counts = (each.full, each.partial, each.zero, each.blank)
+        writer.writerow([each.sheet, each.number, each.question, mean, each.possible, *counts])
     return out.getvalue()
 
 
@@ -49,12 +110,14 @@ def as_text(cell: str) -> str:
 
 
 def write_pages(grades: Sequence[Grade], folder: Path) -> None:
-    """Write a page of feedback for each student who handed something in."""
+    """Write a feedback page for each student with a graded notebook or an override."""
     folder.mkdir(parents=True, exist_ok=True)
     for grade in grades:
-        if grade.marks:
-            name = f"sheet-{grade.sheet}-{file_part(grade.student.id)}.html"
-            (folder / name).write_text(page(grade), encoding="utf-8")
+        path = folder / f"sheet-{grade.sheet}-{file_part(grade.student.id)}.html"
+        if grade.marks or grade.override is not None:
+            path.write_text(page(grade), encoding="utf-8")
+        else:
+            path.unlink(missing_ok=True)  # a page from an earlier run would show a wrong grade
 
 
 def file_part(student: str) -> str:

@@ -17,6 +17,12 @@ class KeyMissingError(ValueError):
     """There is no key; the message says where it would be."""
 
 
+def key_files(given: str | None) -> list[Path]:
+    """Return the files that may hold a key, which notebooks must not read."""
+    # Path.is_file raises for a key that is too long to be a file name.
+    return [Path(name) for name in (KEY_FILE, given) if name and os.path.isfile(name)]  # noqa: PTH113
+
+
 def key_of(told: str | None, *, may_make: bool) -> tuple[str, str]:
     """The key of the course, and what is to be said about it.
 
@@ -28,7 +34,7 @@ def key_of(told: str | None, *, may_make: bool) -> tuple[str, str]:
         KeyMissingError: There is no key, or it is empty.
     """
     path = Path(KEY_FILE if told is None else told)
-    if told is not None and not path.is_file():
+    if told is not None and path not in key_files(told):
         if path.suffix == ".key" or os.sep in told:
             raise KeyMissingError(f"there is no file {told} with the key of your course")
         if not told.strip():
@@ -47,4 +53,4 @@ def key_of(told: str | None, *, may_make: bool) -> tuple[str, str]:
     key = secrets.token_hex(16)
     with os.fdopen(os.open(path, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600), "w") as file:
         file.write(key + "\n")
-    return key, f"Made {KEY_FILE}. Keep it: without it, nobody can grade these sheets."
+    return key, f"Created {KEY_FILE}. Keep this file, because you need it to grade the sheets."

@@ -1,78 +1,365 @@
-"""Find the sheets in a folder of hand-ins, and match each one to a student."""
+"""Match each handed-in sheet to a student, and flag what the instructor has to decide.
+
+A file has two clues: its sender, from the name that the platform gave it (`uploaders.py`), and its
+owner, whose numbers are on the sheet. The sender gets the grade. The owner stands in only where the
+file's name cannot be checked against the class list. Nothing depends on file times or file order.
+"""
 
 from __future__ import annotations
 
-import re
-from collections.abc import Sequence
-from dataclasses import replace
+from collections import Counter, defaultdict
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, replace
 from pathlib import Path
 
+from redislab.sheets.archives import File, collect
 from redislab.sheets.catalog import entry
 from redislab.sheets.classlist import Student
-from redislab.sheets.handedin import HandedIn, UnreadableError, files_in, read
-from redislab.sheets.records import Pile, Task
-from redislab.sheets.seeds import plain_id, seed_of
+from redislab.sheets.handedin import HandedIn
+from redislab.sheets.overrides import Overrides
+from redislab.sheets.records import Flag, Hold, Pile, Task
+from redislab.sheets.seeds import SAMPLE, plain_id, seed_of
+from redislab.sheets.uploaders import ID_IN_PATH_MIN, Directory, Evidence, Sender
 
-ID_IN_PATH_MIN = 4
-"""How long a student's number must be to be looked for in the names of files."""
+__all__ = ["ID_IN_PATH_MIN", "VERSIONS_MAX", "full_name", "sort_out"]
+
+VERSIONS_MAX = 10
+"""How many versions of one sheet are graded for a student."""
 
 
-def sort_out(folder: Path, key: str, students: Sequence[Student] = ()) -> Pile:
+def sort_out(
+    folder: Path,
+    key: str,
+    students: Sequence[Student] = (),
+    *,
+    platform: str = "",
+    sheet: str | None = None,
+    edition: int | None = None,
+    overrides: Overrides | None = None,
+    ignore: Collection[Path] = (),
+) -> Pile:
     """Find out what was handed in, and by whom.
 
     Args:
-        folder: where the files are, in folders of any depth.
+        folder: a folder of any depth, a zip file or a notebook.
         key: of the course.
-        students: the class; without it, everybody who handed something in.
+        students: the class; without it, everyone who is named on a sheet.
+        platform: that exported the class list.
+        sheet: the only sheet to grade; None grades all.
+        edition: to grade every notebook as; None trusts the notebooks.
+        overrides: with the files that the instructor has assigned to students.
+        ignore: the instructor's own files and folders.
+
+    Raises:
+        ValueError: The zip file cannot be read, there is no such sheet or edition, or a row of the
+            overrides names no single file.
     """
-    pile = Pile()
-    latest: dict[tuple[str, str], Task] = {}
-    for path in files_in(folder):
-        name = path.relative_to(folder).as_posix()
-        try:
-            work = read(path)
-            sheet = entry(work.sheet)
-            sheet.questions(work.edition)
-        except (UnreadableError, ValueError) as problem:
-            pile.strays[name] = str(problem)
-            continue
-        student, notes = _whose(work, name, students)
-        if student is None:
-            pile.strays[name] = notes
-            continue
-        seed = seed_of(key, sheet.name, student.id)
-        said = [notes] if notes else []
-        if work.seed != seed and not notes:
-            said.append("its numbers do not come from this key; it was graded by those that do")
-        task = Task(work, student, seed, tuple(said))
-        spot = (plain_id(student.id), sheet.name)
-        other = latest.get(spot)
-        if other is not None:
-            older, task = sorted((other, task), key=lambda each: each.work.path.stat().st_mtime)
-            ignored = older.work.path.relative_to(folder).as_posix()
-            note = f"handed in more than once: {ignored} is older and was not graded"
-            task = replace(task, notes=(*task.notes, note))
-        latest[spot] = task
-    pile.tasks = list(latest.values())
+    directory = Directory(students, platform)
+    files = collect(folder, directory.names_student, ignore)
+    senders = directory.senders([file.parts for file in files], folder.resolve().name)
+    if not students:
+        ids = sorted({file.work.student for file in files if file.work and file.work.student})
+        students = list({plain_id(each): Student(each) for each in ids}.values())
+        directory = Directory(students)
+    sorter = _Sorter(key, students, directory, sheet and entry(sheet).name, edition)
+    files = [_with_known_sheet(file, edition) for file in files]
+    sheets = {sorter.sheet} if sorter.sheet else {f.work.sheet for f in files if f.work}
+    assigned = overrides.assignments(files, sheets, directory) if overrides else {}
+    sorter.with_sheets = {s.account for f, s in zip(files, senders, strict=True) if f.work}
+    for file, sender in zip(files, senders, strict=True):
+        sorter.add(file, sender, assigned)
+    pile = sorter.finish(sheets)
+    root = folder if folder.is_dir() else folder.parent
+    pile.tasks = [replace(t, work=replace(t.work, path=root / t.name)) for t in pile.tasks]
     return pile
 
 
-def _whose(work: HandedIn, name: str, students: Sequence[Student]) -> tuple[Student | None, str]:
-    """Who handed a notebook in, and what is odd about it; nobody, and why."""
-    known = {plain_id(each.id): each for each in students}
-    said = known.get(plain_id(work.student)) if work.student else None
-    if not students:
-        if not work.student:
-            return None, "it does not say whose it is"
-        return Student(work.student), ""
-    words = {plain_id(word) for word in re.split(r"[^\w@.-]+|[_-]|\.(?=\w+$)", name) if word}
-    named = [known[word] for word in sorted(words & known.keys()) if len(word) >= ID_IN_PATH_MIN]
-    if len(named) == 1 and said is not None and named[0] is not said:
-        note = f"this is the sheet of {said.id}; it was graded by the numbers of {named[0].id}"
-        return named[0], note
-    if said is not None:
-        return said, ""
-    if len(named) == 1:
-        return named[0], ""
-    whose = f"the class list has no student {work.student!r}" if work.student else "nobody's name"
-    return None, f"{whose}, and the name of the file names none"
+def full_name(student: Student) -> str:
+    """Return a student's ID and name, for messages."""
+    return f"{student.id} {student.name}".strip()
+
+
+def _with_known_sheet(file: File, edition: int | None) -> File:
+    """Give the sheet its canonical name, or mark the file unreadable if there is no such sheet."""
+    if file.work is None:
+        return file
+    try:
+        sheet = entry(file.work.sheet)
+        if edition is None:
+            sheet.questions(file.work.edition)
+    except ValueError as problem:
+        return File(file.parts, reason=str(problem), lost=True)
+    return replace(file, work=replace(file.work, sheet=sheet.name))
+
+
+@dataclass(frozen=True)
+class _Upload:
+    """A readable sheet, and the clues to whose it is.
+
+    Attributes:
+        named: the student whose ID is on the sheet.
+        seeded: the student whose numbers are on the sheet.
+    """
+
+    file: File
+    work: HandedIn
+    sender: Sender
+    named: Student | None
+    seeded: Student | None
+    assigned: bool
+
+    @property
+    def owner(self) -> Student | None:
+        return self.seeded or self.named
+
+    def is_for(self, student: Student) -> bool:
+        """Return whether the sheet was made for the student, as far as it shows."""
+        if self.work.seed:
+            return self.seeded == student
+        return self.named == student or not self.work.student
+
+
+class _Sorter:
+    """Builds a pile from files, which are added one by one."""
+
+    def __init__(
+        self,
+        key: str,
+        students: Sequence[Student],
+        directory: Directory,
+        sheet: str | None,
+        edition: int | None,
+    ) -> None:
+        self.key = key
+        self.students = students
+        self.directory = directory
+        self.sheet = sheet
+        self.edition = edition
+        self.pile = Pile()
+        self.uploads: list[_Upload] = []
+        self.other_sheets: set[str] = set()
+        self.with_sheets: set[str] = set()  # the accounts that uploaded a readable sheet
+        self.seeds: dict[str, dict[str, Student]] = {}
+
+    def add(self, file: File, sender: Sender, assigned: dict[str, Student | None]) -> None:
+        if file.name in assigned:
+            student = assigned[file.name]
+            if student is None:
+                self.pile.strays[file.name] = "the overrides assign it to nobody"
+                return
+            self._flag_reassignment(file, sender, student)
+            sender = Sender(Evidence.ACCOUNT, (student,))
+        work = file.work
+        if work is None:
+            self._skip(file, sender.students, file.reason, lost=file.lost)
+            is_only_upload = sender.account and sender.account not in self.with_sheets
+            if not sender.students and (file.lost or is_only_upload):
+                self._could_be_anyones(file, "")
+            return
+        if work.sheet not in self.seeds:
+            self.seeds[work.sheet] = {seed_of(self.key, work.sheet, s.id): s for s in self.students}
+        named = self.directory.by_id(work.student) if work.student else None
+        seeded = self.seeds[work.sheet].get(work.seed)
+        if self.sheet in {None, work.sheet}:
+            self.uploads.append(_Upload(file, work, sender, named, seeded, file.name in assigned))
+        else:
+            self.other_sheets.add(work.sheet)
+            students = sender.students or tuple(filter(None, [seeded or named]))
+            self._skip(file, students, f"it is sheet {work.sheet}, not sheet {self.sheet}")
+
+    def _flag_reassignment(self, file: File, sender: Sender, student: Student) -> None:
+        if file.work and sender.evidence >= Evidence.NAME and sender.students != (student,):
+            text = f"the overrides assign their file {file.name} to {full_name(student)}"
+            self.pile.flags.append(Flag(sender.students[0], file.work.sheet, text))
+
+    def _skip(
+        self, file: File, students: Sequence[Student], reason: str, *, lost: bool = False
+    ) -> None:
+        """Record a file without a sheet to grade. Whoever sent it gets no automatic zero."""
+        self.pile.strays[file.name] = reason
+        text = f"{file.name} was not graded: {reason}"
+        hold: Hold = "if zero" if lost else "if missing"
+        self.pile.flags += [Flag(each, "", text, hold, quiet=not lost) for each in students]
+
+    def _could_be_anyones(self, file: File, sheet: str) -> None:
+        self.pile.unmatched.append(file.name)
+        text = "an unmatched file may be theirs"
+        self.pile.flags.append(Flag(None, sheet, text, "if missing", quiet=True))
+
+    def finish(self, sheets: set[str]) -> Pile:
+        self.pile.error = self._error()
+        for sheet in sorted(sheets):
+            uploads = [each for each in self.uploads if each.work.sheet == sheet]
+            self._choose_edition(sheet, uploads)
+            for student, own in self._by_student(uploads).items():
+                self._add_tasks(student, self._from_one_account(student, own))
+        self.pile.strays = dict(sorted(self.pile.strays.items()))
+        self.pile.unmatched.sort()
+        return self.pile
+
+    def _error(self) -> str:
+        """Explain why the grades would be wrong for the whole class, if they would."""
+        if self.other_sheets and not self.uploads:
+            found = ", ".join(sorted(self.other_sheets))
+            return f"no notebook is sheet {self.sheet}; the hand-ins have sheet {found}"
+        checked = [u for u in self.uploads if u.work.seed not in {"", SAMPLE} and not u.assigned]
+        groups = [[u for u in checked if u.work.sheet == each] for each in sorted(self.seeds)]
+        several = [group for group in groups if len({u.work.seed for u in group}) > 1]
+        for group in filter(None, [checked, *several]):
+            matching = sum(each.seeded is not None for each in group)
+            strangers = [
+                work.student
+                for work in (each.work for each in group if each.seeded is None)
+                if work.seed == seed_of(self.key, work.sheet, work.student)
+            ]
+            aliases = [each for each in strangers if self.directory.by_alias(each)]
+            if len(aliases) > matching or (strangers and not matching):
+                return (
+                    f"the sheets were made for IDs such as {(aliases or strangers)[0]!r}, but the"
+                    f" class list has IDs such as {self.students[0].id!r}. Use the class list and"
+                    " the --id-column that you made the sheets with. Nothing was graded."
+                )
+            if not matching:
+                return (
+                    f"no notebook of sheet {group[0].work.sheet} was made with this course key."
+                    " Use --key to name the course.key that you made the sheets with. Nothing was"
+                    " graded."
+                )
+        return ""
+
+    def _choose_edition(self, sheet: str, uploads: list[_Upload]) -> None:
+        entry(sheet).questions(self.edition)
+        counts = Counter(each.work.edition for each in uploads if each.work.edition)
+        usual = max(sorted(counts), key=counts.__getitem__, default=entry(sheet).edition)
+        self.pile.editions[sheet] = usual if self.edition is None else self.edition
+        if len(counts) > 1 and self.edition is None:
+            mix = ", ".join(f"{counts[each]} of edition {each}" for each in sorted(counts))
+            self.pile.warnings.append(
+                f"Sheet {sheet} was handed in in mixed editions ({mix}), and each notebook was"
+                " graded as the edition that it names. Students can edit that number, so if you"
+                " handed out only one edition, name it with --edition."
+            )
+
+    def _by_student(self, uploads: list[_Upload]) -> dict[Student, list[_Upload]]:
+        """Group the uploads by who sent them, and set aside those where that is unknown."""
+        owners: dict[str, set[Student]] = defaultdict(set)
+        for upload in uploads:
+            if upload.owner is not None and upload.sender.account:
+                owners[upload.sender.account].add(upload.owner)
+        found: dict[Student, list[_Upload]] = defaultdict(list)
+        for upload in uploads:
+            sender, student = upload.sender, upload.named or upload.seeded
+            if sender.evidence >= Evidence.NAME:
+                found[sender.students[0]].append(upload)
+            elif sender.evidence is Evidence.OUTSIDER:
+                self._unmatched(upload, f"its uploader, {sender.label}, is not in the class list")
+            elif sender.students and student not in sender.students:
+                self._unmatched(upload, f"{sender.label} could be any of several students")
+            elif len(owners[sender.account]) > 1:
+                self._unmatched(upload, f"{sender.label} uploaded the sheets of several students")
+            elif student is not None:
+                found[student].append(upload)
+            elif upload.work.student:
+                self._unmatched(upload, f"the class list has no student {upload.work.student!r}")
+            else:
+                self._unmatched(upload, "neither the notebook nor its file name says whose it is")
+        return found
+
+    def _unmatched(self, upload: _Upload, reason: str) -> None:
+        """Set aside a sheet, and flag it for every student that it may belong to."""
+        file, work, owner = upload.file, upload.work, upload.owner
+        self.pile.strays[file.name] = reason + (
+            f"; it is the sheet of {full_name(owner)}" if owner else ""
+        )
+        students = dict.fromkeys(filter(None, (owner, *upload.sender.students)))
+        for student in students:
+            what = "their sheet" if student == owner else "the file"
+            text = f"conflict: {what} {file.name} was not graded, because {reason}"
+            self.pile.flags.append(Flag(student, work.sheet, text, "if missing"))
+        # A genuine sheet for an ID outside the class list is nobody's in this class.
+        is_genuine = work.seed != SAMPLE and work.seed == seed_of(
+            self.key, work.sheet, work.student
+        )
+        sender = upload.sender
+        is_anonymous = sender.account and sender.evidence is Evidence.NONE and not sender.students
+        if (students or is_genuine) and not is_anonymous:
+            self.pile.unmatched.append(file.name)
+        else:
+            self._could_be_anyones(file, work.sheet)
+
+    def _from_one_account(self, student: Student, uploads: list[_Upload]) -> list[_Upload]:
+        """Keep the uploads of the one account that is the student's, if that can be decided."""
+        ranks: dict[str, tuple[Evidence, bool]] = {}
+        for upload in uploads:
+            if account := upload.sender.account:
+                rank = (upload.sender.evidence, upload.is_for(student))
+                ranks[account] = max(rank, ranks.get(account, rank))
+        best = [account for account, rank in ranks.items() if rank == max(ranks.values())]
+        is_clear = len(best) == 1 or all(ranks[each][0] is Evidence.ACCOUNT for each in best)
+        labels = " and ".join(sorted({u.sender.label for u in uploads if u.sender.account}))
+        kept = []
+        for upload in uploads:
+            if not upload.sender.account or (is_clear and upload.sender.account in best):
+                kept.append(upload)
+            else:
+                self._unmatched(upload, f"{labels} each handed in as {student.id}")
+        return kept
+
+    def _add_tasks(self, student: Student, uploads: list[_Upload]) -> None:
+        """Queue a student's versions. Someone else's sheet is graded only if they have no other."""
+        own = [each for each in uploads if each.assigned or each.is_for(student)]
+        for upload in uploads:
+            name, sheet = upload.file.name, upload.work.sheet
+            notes = []
+            if upload not in own:
+                problem = self._report_foreign(student, upload)
+                if own:
+                    self.pile.strays[name] = f"it {problem}, and {student.id} has their own sheet"
+                    self._flag(student, upload, f"conflict: {name} {problem}", "if zero")
+                    continue
+                text = f"conflict: {name} {problem}"
+                self._flag(student, upload, text, "always")
+                notes.append(
+                    "This sheet was not made for this student. It was graded with the student's"
+                    " own numbers."
+                )
+            if len(own or uploads) > VERSIONS_MAX:
+                reason = f"{student.id} handed in more than {VERSIONS_MAX} versions of this sheet"
+                self.pile.strays[name] = reason
+                self._flag(student, upload, reason, "always")
+                continue
+            work = replace(upload.work, edition=self._edition_of(student, upload))
+            seed = seed_of(self.key, sheet, student.id)
+            self.pile.tasks.append(Task(work, student, seed, tuple(notes), name, upload.assigned))
+            if upload.file.solutions:
+                self._flag(student, upload, f"{name} is the instructor's edition, with solutions")
+            if upload.sender.account and upload.sender.evidence is Evidence.NONE:
+                text = (
+                    f"matched by the ID on the sheet only, because the class list does not say"
+                    f" which student {upload.sender.label} is"
+                )
+                self._flag(student, upload, text)
+
+    def _report_foreign(self, student: Student, upload: _Upload) -> str:
+        """Describe a sheet that was not made for its sender, and flag it for its owner."""
+        owner, work = upload.owner, upload.work
+        if owner is not None and owner != student:
+            text = f"conflict: {full_name(student)} handed in their sheet as {upload.file.name}"
+            self._flag(owner, upload, text, "if missing")
+            return f"is the sheet of {full_name(owner)}"
+        if work.seed == SAMPLE:
+            return "is the sample sheet"
+        if owner is None and work.student:
+            return f"was made for {work.student!r}, who is not in the class list"
+        return "has a seed that does not come from this course key"
+
+    def _edition_of(self, student: Student, upload: _Upload) -> int:
+        usual, stated = self.pile.editions[upload.work.sheet], upload.work.edition
+        used = self.edition or stated or usual
+        if stated not in {None, usual}:
+            text = f"the notebook names edition {stated}, not {usual}, and was graded as {used}"
+            self._flag(student, upload, text)
+        return used
+
+    def _flag(self, student: Student, upload: _Upload, text: str, hold: Hold = "never") -> None:
+        self.pile.flags.append(Flag(student, upload.work.sheet, text, hold))

@@ -9,6 +9,8 @@ from redislab.sheets import notebooks
 from redislab.sheets.handedin import read
 from redislab.sheets.printing import browser
 from redislab.sheets.sheet import Sheet
+from tests.sheets.classes import KEY
+from tests.sheets.handins import moodle, notebook, write
 
 
 @pytest.fixture(autouse=True)
@@ -80,13 +82,78 @@ def test_a_sheet_can_be_printed(folder, capsys):
     [
         (["make", "9", "--student", "7"], "there is no sheet '9', only 1 (Measure)"),
         (["grade", "."], "there is no course.key here"),
-        (["grade", "nowhere"], "nowhere is no folder"),
+        (["grade", "nowhere"], "there is no folder or zip file nowhere"),
         (["make", "1", "--students", "none.csv"], "none.csv: No such file"),
         (["make", "1", "--student", " "], "--student is empty"),
-        (["grade", ".", "--key", "secret"], "there is no notebook in ."),
+        (["grade", ".", "--key", "k", "--students", "class.csv"], "there is no notebook in ."),
+        (["grade", ".", "--gradebook", "x.csv"], "--gradebook needs --students"),
+        (["make", "1", "--student", "7", "--edition", "99"], "has no edition 99"),
+        (["make", "1", "--student", "7", "--id-column", "1"], "add --students"),
+        (
+            ["grade", ".", "--key", "k", "--students", "class.csv", "--out", "./class.csv"],
+            "class.csv is already an input",
+        ),
     ],
 )
 def test_a_slip_is_named(capsys, words, said):
     code, told = run(capsys, *words)
     assert code == 2
     assert said in told
+
+
+@pytest.mark.parametrize(
+    "command",
+    [["make", "5", "--student", "7"], ["answers", "5", "--student", "7", "--out", "mine.ipynb"]],
+)
+def test_an_edited_notebook_is_not_overwritten(folder, capsys, command):
+    assert run(capsys, *command, "--key", "one")[0] == 0
+    assert run(capsys, *command, "--key", "two")[0] == 0
+    (path,) = folder.glob("*.ipynb")
+    fresh = path.read_text(encoding="utf-8")
+    edited = json.loads(fresh)
+    notebooks.put(next(filter(notebooks.question_of, edited["cells"])), "answer = 12")
+    for text in (notebooks.dumps(edited), fresh[:300], "[]"):
+        path.write_text(text, encoding="utf-8")
+        code, said = run(capsys, *command, "--key", "two")
+        assert (code, path.read_text(encoding="utf-8")) == (1, text)
+        assert f"Did not overwrite {path.name}" in said
+    assert run(capsys, *command, "--key", "two", "--force")[0] == 0
+    assert path.read_text(encoding="utf-8") == fresh
+
+
+def test_a_wrong_key_writes_no_grades(folder, capsys):
+    write(folder / "in", {"a.ipynb": notebook("43")})
+    code, said = run(capsys, "grade", "in", "--key", "typo", "--out", "grades.csv")
+    assert code == 2
+    assert "was made with this course key" in said
+    assert not (folder / "grades.csv").exists()
+
+
+def test_overrides_reach_the_table_and_feedback_and_notebooks_cannot_read_secrets(folder, capsys):
+    (folder / "secret.txt").write_text(KEY, encoding="utf-8")
+    (folder / "overrides.csv").write_text(
+        "student;sheet;question;points;reason\n43;5;1;1,5;Right idea\n44;5;;7;Oral exam\n",
+        encoding="utf-8",
+    )
+    secrets = [folder / name for name in ("secret.txt", "overrides.csv", "in.zip", "class.csv")]
+    cells = [f"open({str(path)!r}, 'rb')" for path in secrets]
+    write(folder, {"in.zip": {moodle("Bo", 1): notebook("43", *cells)}})
+    code, said = run(
+        capsys,
+        "grade",
+        "in.zip",
+        "--key",
+        "secret.txt",
+        "--students",
+        "class.csv",
+        "--out",
+        "g.csv",
+    )
+    assert code == 0, said
+    _, _, bo, cy = (folder / "g.csv").read_text(encoding="utf-8-sig").splitlines()
+    assert bo.count("PermissionError") == len(secrets)
+    assert bo.startswith("43;Bo;5;1,5;")
+    assert cy.startswith("44;Cy;5;7;")
+    for row, student, reason in ((bo, 43, "Right idea"), (cy, 44, "Oral exam")):
+        assert reason in row
+        assert reason in (folder / f"feedback/sheet-5-{student}.html").read_text(encoding="utf-8")

@@ -1,85 +1,201 @@
-"""Matching hand-ins to students, and the table of grades."""
+"""Who gets which grade: platform file names, namesakes, copies, strangers and versions."""
 
-import csv
-import os
+import itertools
+import unicodedata
 
-from redislab.sheets import notebooks
-from redislab.sheets.catalog import entry
+import pytest
+
 from redislab.sheets.classlist import Student
-from redislab.sheets.grades import as_text, file_part, page, table
-from redislab.sheets.grading import Grade, graded, sort_out
-from redislab.sheets.sandbox import Limits
-from tests.sheets.classes import KEY, sheet_of
+from redislab.sheets.matching import VERSIONS_MAX, sort_out
+from redislab.sheets.uploaders import Directory, Evidence
+from tests.sheets.classes import KEY
+from tests.sheets.handins import gradebook, moodle, notebook, settled, write
 
-QUICK = Limits(seconds=600, cell_seconds=3)
-ANN, BO = Student("4711", "Ann"), Student("4712", "Bo")
+ADA = Student("4711", "Ada Okafor", aliases=("31001", "aokafor"))
+JO = Student("4712", "Müller, Jörg", aliases=("31002", "j_mueller"))
+MING = Student("4713", "王小明", aliases=("31003", "wang"))
+CLASS = [ADA, JO, MING]
+ATTEMPT = "attempt_2026-03-01-09-30-00"
 
-
-def notebook_of(student, **answers):
-    """A sheet 1 as a student hands it in, with the texts of some answers."""
-    made = notebooks.for_student(entry("1"), sheet_of("1", student))
-    for cell in made["cells"]:
-        if (name := notebooks.question_of(cell)) in answers:
-            notebooks.put(cell, answers[name])
-    return made
-
-
-def right(student, name):
-    """A line with the right answer."""
-    return f"{name} = {sheet_of('1', student).solved(name).answer!r}"
-
-
-def grade_of(folder, made, student=ANN, **options):
-    path = folder / f"sheet-1-{student.id}.ipynb"
-    path.write_text(notebooks.dumps(made), encoding="utf-8")
-    (task,) = sort_out(folder, KEY, [ANN, BO]).tasks
-    return graded(task, QUICK, [folder], **options)
+# How each platform names the uploads of Ada, Jörg and a stranger.
+LAYOUTS = {
+    "Moodle": [
+        f"{each}_assignsubmission_file/"
+        for each in ("Ada Okafor_501", "Jörg Müller_502", "Eve Ng_503")
+    ],
+    "Moodle, flat": [
+        f"{each}_assignsubmission_file_"
+        for each in ("Ada Okafor_501", "Jörg Müller_502", "Eve Ng_503")
+    ],
+    "Canvas": ["okaforada_LATE_31001_9900101_", "mllerjrg_31002_9900102_", "ngeve_31009_9900103_"],
+    "Blackboard": [f"Sheet_5_{each}_{ATTEMPT}_" for each in ("aokafor", "j_mueller", "e_aokafor")],
+}
+layouts = pytest.mark.parametrize(("ada", "jo", "stranger"), LAYOUTS.values(), ids=LAYOUTS)
 
 
-def test_a_copied_sheet_is_judged_by_the_numbers_of_who_hands_it_in(tmp_path):
-    made = notebook_of(4711, received=right(4711, "received"))
-    grade = grade_of(tmp_path, made, BO)
-    assert grade.student == BO
-    assert grade.points == 0
-    assert "this is the sheet of 4711" in grade.notes[0]
+@layouts
+def test_a_copier_is_held_and_the_author_keeps_the_grade(tmp_path, ada, jo, stranger):
+    # The copier also picks file names that imitate the author's on every platform.
+    for name in ("sheet-5-4711.ipynb", *(each[0] + "x.ipynb" for each in LAYOUTS.values())):
+        files = {
+            ada + "x.ipynb": notebook("4711", "worth 1"),
+            jo + name: notebook("4711", "worth 2"),
+        }
+        for order in itertools.permutations(files.items()):
+            _, grades = settled(write(tmp_path, {"all.zip": dict(order)}) / "all.zip", CLASS)
+            assert gradebook(grades) == {"4711": 1, "4712": None, "4713": 0}
+            assert "4712" in grades["4711"].remarks[0]
+            assert "the sheet of 4711" in grades["4712"].remarks[0]
+            assert "4711" not in " ".join(grades["4712"].notes)
 
 
-def test_the_latest_of_two_files_counts_and_strangers_are_named(tmp_path):
-    for number, name in enumerate(("old/a.ipynb", "new/a.ipynb")):
-        path = tmp_path / name
-        path.parent.mkdir()
-        path.write_text(notebooks.dumps(notebook_of(4711)), encoding="utf-8")
-        os.utime(path, (1000 + number, 1000 + number))
-    (tmp_path / "who.ipynb").write_text(notebooks.dumps(notebook_of(99)), encoding="utf-8")
-    pile = sort_out(tmp_path, KEY, [ANN, BO])
-    assert [task.work.path.parent.name for task in pile.tasks] == ["new"]
-    assert "old/a.ipynb is older" in pile.tasks[0].notes[0]
-    assert "no student '99'" in pile.strays["who.ipynb"]
+@layouts
+def test_a_stranger_changes_no_grade(tmp_path, ada, jo, stranger):
+    files = {
+        ada + "x.ipynb": notebook("4711", "worth 1"),
+        stranger + "sheet-5-4711.ipynb": notebook("4711", "worth 2"),
+        stranger + "sheet-5-4712.ipynb": notebook("4712", "worth 2"),
+    }
+    pile, grades = settled(write(tmp_path, files), CLASS)
+    assert gradebook(grades) == {"4711": 1, "4712": None, "4713": 0}
+    assert len(pile.unmatched) == 2
+    assert all("not in the class list" in reason for reason in pile.strays.values())
 
 
-def test_a_spreadsheet_shows_names_and_numbers_as_they_are():
-    students = [Student("0042", '=HYPERLINK("x")'), Student("7", "@Bo"), Student("1e5", "Cy")]
-    text = table([Grade(each, "1", 20) for each in students], separator=";")
-    rows = list(csv.reader(text.splitlines(), delimiter=";"))
-    assert rows[1][:2] == ['="0042"', '="=HYPERLINK(""x"")"']
-    assert rows[2][:2] == ["7", '="@Bo"']
-    assert rows[3][0] == '="1e5"'
-    assert as_text("Jean-Luc") == "Jean-Luc"
-    plain = table([Grade(students[0], "1", 20)], plain=True)
-    assert plain.splitlines()[1].startswith("0042,")
+@layouts
+def test_an_upload_without_a_sheet_is_no_zero(tmp_path, ada, jo, stranger):
+    files = {ada + "x.ipynb": b'{"cells": [', jo + "x.pdf": b"%PDF"}
+    pile, grades = settled(write(tmp_path, files), CLASS, sheet="5")
+    assert gradebook(grades) == {"4711": None, "4712": None, "4713": 0}
+    assert set(pile.strays) == set(files)
 
 
-def test_pages_and_file_names_take_any_name():
-    grade = Grade(Student("../a<b>", "<script>"), "1", 20)
-    assert "<script>" not in page(grade)
-    assert "/" not in file_part(grade.student.id)
-    assert file_part("a b") != file_part("a/b")
+@pytest.mark.parametrize(
+    ("listed", "uploaded", "same"),
+    [
+        ("Müller, Jörg", unicodedata.normalize("NFD", "JÖRG MÜLLER"), True),
+        ("Müller, Jörg", "Jorg_Muller", True),
+        ("Siobhán O'Neil", "ONeil Siobhán", True),
+        ("Jean-Luc de la Vega", "de la Vega, Jean Luc", True),
+        ("王小明", "小明 王", True),
+        ("王小明", "王明小", False),
+        ("राम शर्मा", "रमा शर्मा", False),
+        ("Amy Lee", "May Lee", False),
+        ("Ada Okafor", "Ada Okafor Smith", False),
+    ],
+)
+def test_names_match_however_they_are_written(listed, uploaded, same):
+    student = Student("1", listed)
+    assert Directory([student]).by_name(uploaded) == ((student,) if same else ())
 
 
-def test_a_sheet_of_a_later_edition_is_not_guessed_at(tmp_path):
-    text = notebooks.dumps(notebook_of(4711)).replace("edition=1", "edition=9")
-    text = text.replace('"edition": 1', '"edition": 9')
-    (tmp_path / "x.ipynb").write_text(text, encoding="utf-8")
-    pile = sort_out(tmp_path, KEY, [ANN])
+def test_a_moodle_number_is_not_taken_for_a_student_id():
+    students = [Student("501", "Ada Okafor"), Student("502", "Bo Berg")]
+    paths = [moodle(*each).split("/") for each in (("Bo Berg", 501), ("Eve Ng", 502))]
+    bo, eve = Directory(students).senders(paths)
+    assert (bo.students, eve.evidence) == ((students[1],), Evidence.OUTSIDER)
+
+
+@pytest.mark.parametrize(
+    ("sheets", "expected"),
+    [
+        ((["1"], ["2"]), {"1": 1, "2": 2}),
+        ((["2"], ["1"]), {"1": 2, "2": 1}),
+        ((["1"], ["1"]), {"1": None, "2": None}),
+        ((["1"], ["1", "2"]), {"1": 1, "2": None}),
+    ],
+)
+def test_namesakes_are_told_apart_or_held(tmp_path, sheets, expected):
+    files = {
+        moodle("Wei Li", upload, f"{owner}.ipynb"): notebook(owner, f"worth {upload}")
+        for upload, owners in enumerate(sheets, 1)
+        for owner in owners
+    }
+    _, grades = settled(write(tmp_path, files), [Student("1", "Wei Li"), Student("2", "Li, Wei")])
+    assert gradebook(grades) == expected
+
+
+def test_a_stranger_with_a_students_name_adds_nothing(tmp_path):
+    files = {
+        moodle("Ada Okafor", 1): notebook("4711", "worth 1"),
+        moodle("Ada Okafor", 2): notebook("9999", "worth 2"),
+    }
+    assert gradebook(settled(write(tmp_path, files), [ADA])[1]) == {"4711": 1}
+
+
+def test_without_names_to_check_one_sheet_from_two_uploaders_is_held(tmp_path):
+    write(tmp_path, {moodle(name, len(name)): notebook("4711") for name in ("Ada", "Jörg")})
+    assert gradebook(settled(tmp_path, [])[1]) == {"4711": None}
+    students = [Student("4711"), Student("4712")]
+    assert gradebook(settled(tmp_path, students)[1]) == {"4711": None, "4712": None}
+
+
+@pytest.mark.parametrize(
+    "name",
+    ["x.ipynb", "sheet_5_4711_final.ipynb", "2026_12_01_mail/x.ipynb", "Okafor Ada/x.ipynb"],
+)
+def test_a_file_that_no_platform_named_goes_by_its_sheet(tmp_path, name):
+    _, grades = settled(write(tmp_path, {name: notebook("4711", "worth 2")}), CLASS)
+    assert (grades["4711"].points, grades["4711"].remarks) == (2, ())
+
+
+@pytest.mark.parametrize("name", ["sheet-5-4712.ipynb", "4712/4711.ipynb", "Jörg Müller/x.ipynb"])
+def test_a_copy_is_graded_with_the_numbers_of_its_sender(tmp_path, name):
+    (task,) = sort_out(write(tmp_path, {name: notebook("4711")}), KEY, CLASS).tasks
+    assert task.student == JO
+    assert task.seed != task.work.seed
+
+
+@pytest.mark.parametrize("worths", [(1, 2), (2, 1)])
+def test_the_best_version_counts_and_all_are_shown(tmp_path, worths):
+    files = {f"v{at}.ipynb": notebook("4711", f"worth {n}") for at, n in enumerate(worths)}
+    grade = settled(write(tmp_path, files), [ADA])[1]["4711"]
+    assert (grade.points, grade.file) == (2, f"v{worths.index(2)}.ipynb")
+    assert all(f"v{at}.ipynb ({n} of" in grade.notes[0] for at, n in enumerate(worths))
+
+
+def test_too_many_versions_are_held(tmp_path):
+    write(tmp_path, {f"{n}.ipynb": notebook("4711") for n in range(VERSIONS_MAX + 1)})
+    pile, grades = settled(tmp_path, [ADA])
+    assert (len(pile.strays), gradebook(grades)) == (VERSIONS_MAX + 1, {"4711": None})
+
+
+def test_a_damaged_file_of_unknown_origin_holds_everyone_without_a_sheet(tmp_path):
+    write(tmp_path, {"a.ipynb": notebook("4711", "worth 1"), "b.ipynb": b"{"})
+    assert gradebook(settled(tmp_path, [ADA, JO])[1]) == {"4711": 1, "4712": None}
+
+
+def test_a_sheet_of_an_unknown_student_is_listed(tmp_path):
+    write(tmp_path, {"a.ipynb": notebook("4711"), "who.ipynb": notebook("99")})
+    assert "no student '99'" in sort_out(tmp_path, KEY, CLASS).strays["who.ipynb"]
+
+
+def test_one_sheet_from_another_key_is_held(tmp_path):
+    files = {"a.ipynb": notebook("4711", "worth 1"), "b.ipynb": notebook("4712", key="other")}
+    pile, grades = settled(write(tmp_path, files), [ADA, JO])
+    assert (pile.error, gradebook(grades)) == ("", {"4711": 1, "4712": None})
+    assert "does not come from this course key" in grades["4712"].remarks[0]
+
+
+def test_a_wrong_key_id_column_or_sheet_is_an_error(tmp_path):
+    write(tmp_path, {moodle("Ada Okafor", 1): notebook("aokafor")})
+    assert "--key" in sort_out(tmp_path, "other", CLASS).error
+    assert "--id-column" in sort_out(tmp_path, KEY, CLASS).error
+    assert "have sheet 5" in sort_out(tmp_path, KEY, CLASS, sheet="3").error
+
+
+def test_other_sheets_are_listed_and_their_senders_held(tmp_path):
+    files = {"a.ipynb": notebook("4711", "worth 1"), "b.ipynb": notebook("4712", sheet="1")}
+    pile, grades = settled(write(tmp_path, files), CLASS, sheet="shard")
+    assert pile.strays == {"b.ipynb": "it is sheet 1, not sheet 5"}
+    assert gradebook(grades) == {"4711": 1, "4712": None, "4713": 0}
+
+
+def test_an_unknown_edition_is_graded_only_if_the_instructor_names_one(tmp_path):
+    write(tmp_path, {"x.ipynb": notebook("4711", edition=9)})
+    pile = sort_out(tmp_path, KEY, [ADA])
     assert pile.tasks == []
     assert "install a newer one" in pile.strays["x.ipynb"]
+    pile = sort_out(tmp_path, KEY, [ADA], edition=1)
+    assert [task.work.edition for task in pile.tasks] == [1]
+    assert "names edition 9" in pile.flags[0].text

@@ -1,0 +1,306 @@
+"""Read every file of a hand-in: a folder, a zip file, or any mix of the two.
+
+A member of a zip file is extracted under a name of our own, so its name cannot point outside the
+temporary folder. That folder is deleted before any notebook runs.
+"""
+
+from __future__ import annotations
+
+import os
+import shutil
+import struct
+import tempfile
+import unicodedata
+import zipfile
+import zlib
+from collections import Counter
+from collections.abc import Callable, Collection, Iterator
+from dataclasses import dataclass, replace
+from pathlib import Path, PurePosixPath
+
+from redislab.sheets.handedin import BYTES_MAX, ENDINGS, HandedIn, UnreadableError, read
+from redislab.sheets.uploaders import uploader_in
+
+Parts = tuple[str, ...]
+
+DEPTH_MAX = 4
+"""How many zip files may be nested, the platform's download included."""
+
+
+@dataclass(frozen=True)
+class Quota:
+    """How many files a zip file may hold, and how many megabytes may be extracted from it."""
+
+    files: int
+    megabytes: int
+
+
+DOWNLOAD_MAX = Quota(20_000, 2_000)
+"""For the download of a whole class."""
+
+UPLOAD_MAX = Quota(1_000, 200)
+"""For one student's zip file, together with the zip files inside it."""
+
+_OTHER_ARCHIVES = (".rar", ".7z", ".tar", ".gz", ".tgz", ".bz2", ".xz")
+_SYSTEM_FILES = ("__macosx", "__pycache__", "thumbs.db", "desktop.ini")
+# A zip file does not record the code page of its names. The first is the format's own default.
+_CODE_PAGES = (
+    *("cp437", "cp850", "cp852", "cp857", "cp866", "cp1252", "cp1251"),
+    *("gb18030", "big5", "cp932", "cp949"),
+)
+_DAMAGE = (
+    *(zipfile.BadZipFile, zlib.error, struct.error),
+    *(EOFError, NotImplementedError, OSError, OverflowError, ValueError),
+)
+
+
+@dataclass(frozen=True)
+class File:
+    """A file of the hand-in.
+
+    Attributes:
+        parts: its path inside the hand-in, where a zip file counts as a folder.
+        work: the sheet in it; None if it has none.
+        reason: why it has none.
+        lost: whether it may hold a sheet that could not be read.
+        solutions: whether it is the instructor's edition of a sheet.
+    """
+
+    parts: Parts
+    work: HandedIn | None = None
+    reason: str = ""
+    lost: bool = False
+    solutions: bool = False
+
+    @property
+    def name(self) -> str:
+        """The path as it is reported."""
+        return "/".join(self.parts)
+
+
+def collect(
+    source: Path,
+    names_student: Callable[[Parts], bool] = lambda _: False,
+    ignore: Collection[Path] = (),
+) -> list[File]:
+    """Return every file in `source`, sorted by name. Names are unique.
+
+    Args:
+        source: a folder, a zip file or a single notebook.
+        names_student: whether a path names a student. It picks the code page of non-UTF-8 names.
+        ignore: the instructor's own files and folders, which were not handed in.
+
+    Raises:
+        ValueError: `source` is a zip file that cannot be read.
+    """
+    with tempfile.TemporaryDirectory(prefix="redislab-unzip-") as scratch:
+        reader = _Reader(Path(scratch), names_student, {each.resolve() for each in ignore})
+        if source.is_dir():
+            found = list(reader.folder(source, ()))
+        elif _is_zip(source, source.name):
+            found = reader.archive(source, (), 1, None)
+            if not found[0].parts:
+                raise ValueError(f"cannot grade {source}: {found[0].reason}")
+        else:
+            found = reader.file(source, reader.parts(os.fsencode(source.name)), 0, None)
+    return _with_unique_names(found)
+
+
+def _with_unique_names(files: list[File]) -> list[File]:
+    """Number the files that share a name, as a zip file allows, in the order of their content."""
+    unique: dict[Parts, File] = {}
+    for file in sorted(set(files), key=lambda each: (each.parts, repr(each))):
+        parts, number = file.parts, 1
+        while parts in unique:
+            number += 1
+            parts = (*file.parts[:-1], f"{file.parts[-1]} #{number}")
+        unique[parts] = replace(file, parts=parts)
+    return list(unique.values())
+
+
+class _OverQuotaError(Exception):
+    """A zip file holds too much; the message says how."""
+
+
+class _Budget:
+    """What has been used of a quota."""
+
+    def __init__(self, quota: Quota) -> None:
+        self._quota = quota
+        self._used: Counter[str] = Counter()
+
+    def spend(self, files: int, size: int) -> None:
+        self._used.update(files=files, size=size)
+        if self._used["files"] > self._quota.files:
+            raise _OverQuotaError(f"the zip file holds more than {self._quota.files:,} files")
+        if self._used["size"] > self._quota.megabytes * 1_000_000:
+            raise _OverQuotaError(f"the zip file unpacks to more than {self._quota.megabytes:,} MB")
+
+
+@dataclass
+class _Reader:
+    scratch: Path
+    names_student: Callable[[Parts], bool]
+    ignore: set[Path]
+
+    def folder(self, path: Path, parts: Parts) -> Iterator[File]:
+        try:
+            children = list(path.iterdir())
+        except OSError as error:
+            if not parts:
+                raise
+            yield File(parts, reason=f"the folder cannot be read: {error.strerror}", lost=True)
+            return
+        for child in children:
+            inner = (*parts, *self.parts(os.fsencode(child.name)))
+            if Path(os.path.realpath(child)) in self.ignore:
+                continue
+            if skipped := _hidden(parts, inner[len(parts) :]):
+                yield skipped
+            elif child.is_dir() and not child.is_symlink():
+                yield from self.folder(child, inner)
+            elif not child.is_file():
+                yield File(inner, reason="it is a link or a special file", lost=True)
+            elif skipped := _wrong_type(inner):
+                yield skipped
+            else:
+                yield from self.file(child, inner, 0, None)
+
+    def file(self, path: Path, parts: Parts, depth: int, budget: _Budget | None) -> list[File]:
+        """Read a notebook or a zip file that lies inside `depth` zip files."""
+        try:
+            if _is_zip(path, parts[-1]):
+                return self.archive(path, parts, depth + 1, budget)
+            work = replace(read(path), path=Path(*parts))
+            return [File(parts, work, solutions=b'"edition_for"' in path.read_bytes())]
+        except _OverQuotaError:
+            raise
+        except UnreadableError as error:
+            reason = str(error)
+        except OSError as error:
+            reason = f"it cannot be read: {error.strerror}"
+        except Exception as error:  # one malformed file must not stop the whole class
+            reason = f"it is a damaged notebook ({type(error).__name__})"
+        return [File(parts, reason=reason, lost=".ipynb" in parts[-1].lower())]
+
+    def archive(self, path: Path, parts: Parts, depth: int, budget: _Budget | None) -> list[File]:
+        """Read a zip file. `budget` is that of the student's zip file around it, if any."""
+        if depth > DEPTH_MAX:
+            reason = f"zip files are nested more than {DEPTH_MAX} deep"
+            return [File(parts, reason=reason, lost=True)]
+        # Each upload has its own budget, so that a huge one costs nobody else their grade.
+        is_download = depth == 1 and uploader_in(parts) is None
+        own = budget or _Budget(DOWNLOAD_MAX if is_download else UPLOAD_MAX)
+        try:
+            with zipfile.ZipFile(path) as archive:
+                found = self._members(archive, parts, depth, own, None if is_download else own)
+        except _OverQuotaError as error:
+            if budget is not None:
+                raise
+            return [File(parts, reason=str(error), lost=True)]
+        except _DAMAGE:
+            return [File(parts, reason="the zip file is damaged or incomplete", lost=True)]
+        return found or [File(parts, reason="the zip file is empty", lost=True)]
+
+    def _members(
+        self,
+        archive: zipfile.ZipFile,
+        parts: Parts,
+        depth: int,
+        budget: _Budget,
+        inner_budget: _Budget | None,
+    ) -> list[File]:
+        found, wanted = [], []
+        for member in archive.infolist():
+            if member.filename.endswith(("/", "\\")):
+                continue
+            names = self.parts(_raw_name(member))
+            inner = (*parts, *names)
+            skipped = _hidden(parts, names)
+            if skipped is None:
+                skipped = _wrong_type(inner) or _not_extractable(member, inner)
+                # zipfile never returns more than the declared size.
+                budget.spend(1, 0 if skipped else member.file_size)
+            if skipped is None:
+                wanted.append((member, inner))
+            else:
+                found.append(skipped)
+        for member, inner in wanted:
+            target = self.scratch / f"{depth}{_suffix(inner[-1])}"
+            with target.open("wb") as out:
+                try:
+                    with archive.open(member) as data:
+                        shutil.copyfileobj(data, out)
+                except _DAMAGE:
+                    found.append(File(inner, reason="its data in the zip is damaged", lost=True))
+                    continue
+            found += self.file(target, inner, depth, inner_budget)
+        return found
+
+    def parts(self, raw: bytes) -> Parts:
+        """Decode and split a path."""
+        try:
+            return _split(raw.decode("utf-8"))
+        except UnicodeDecodeError:
+            guesses = [_split(raw.decode(each, "replace")) for each in _CODE_PAGES]
+            return next(filter(self.names_student, guesses), guesses[0])
+
+
+def _split(name: str) -> Parts:
+    """Split a path into normalized parts that are safe to print."""
+    text = unicodedata.normalize("NFC", name).replace("\\", "/")
+    text = "".join("?" if unicodedata.category(each) == "Cc" else each for each in text)
+    return tuple(part for part in text.split("/") if part not in {"", ".", ".."}) or ("?",)
+
+
+def _raw_name(member: zipfile.ZipInfo) -> bytes:
+    """Return the bytes of a member's name, in UTF-8 if the zip file has that form."""
+    if member.flag_bits & 0x800:
+        return member.orig_filename.encode("utf-8")
+    extra = member.extra
+    while len(extra) >= 4:
+        kind, size = struct.unpack_from("<HH", extra)
+        if kind == 0x7075 and size > 5:  # Info-ZIP Unicode Path: version, CRC, name
+            return extra[9 : 4 + size]
+        extra = extra[4 + size :]
+    return member.orig_filename.encode("cp437")
+
+
+def _suffix(name: str) -> str:
+    return PurePosixPath(name.strip()).suffix.lower()
+
+
+def _is_zip(path: Path, name: str) -> bool:
+    with path.open("rb") as file:
+        return file.read(4) == b"PK\x03\x04" or _suffix(name) == ".zip"
+
+
+def _hidden(parts: Parts, names: Parts) -> File | None:
+    """Report a hidden file. A hidden folder is reported once, with everything in it."""
+    for at, name in enumerate(names):
+        if name.startswith(".") or name.lower() in _SYSTEM_FILES:
+            return File((*parts, *names[: at + 1]), reason="it is a hidden or system file")
+    return None
+
+
+def _wrong_type(parts: Parts) -> File | None:
+    suffix = _suffix(parts[-1])
+    if suffix in _OTHER_ARCHIVES:
+        return File(parts, reason="only zip archives are read: unpack this one by hand", lost=True)
+    if suffix not in {*ENDINGS, ".zip"}:
+        return File(parts, reason="it is not a notebook or a zip file")
+    return None
+
+
+def _not_extractable(member: zipfile.ZipInfo, parts: Parts) -> File | None:
+    most = UPLOAD_MAX.megabytes * 1_000_000 if _suffix(parts[-1]) == ".zip" else BYTES_MAX
+    if member.flag_bits & 1:
+        reason = "it is encrypted with a password"
+    # With the other methods, zipfile does not bound the memory that one chunk expands to.
+    elif member.compress_type not in {zipfile.ZIP_STORED, zipfile.ZIP_DEFLATED}:
+        reason = "it is compressed with an unusual method: unpack the zip file by hand"
+    elif member.file_size > most:
+        reason = f"it is larger than {most // 1_000_000} MB"
+    else:
+        return None
+    return File(parts, reason=reason, lost=True)

@@ -1,0 +1,161 @@
+"""`redislab sheets list`, `make` and `answers`: what an instructor runs before handing out."""
+
+from __future__ import annotations
+
+import argparse
+import json
+from collections.abc import Callable
+from pathlib import Path
+
+from redislab.sheets import notebooks, printing
+from redislab.sheets.catalog import SHEETS, Entry, entry
+from redislab.sheets.classlist import Roster, Student, read_roster
+from redislab.sheets.console import Progress, count, say
+from redislab.sheets.grades import file_part
+from redislab.sheets.keys import key_of
+from redislab.sheets.seeds import SAMPLE, plain_id, seed_of
+from redislab.sheets.sheet import Sheet
+
+
+def list_sheets(_: argparse.Namespace) -> int:
+    """Print a line for each sheet."""
+    for each in SHEETS.values():
+        questions = each.questions()
+        points, minutes = (sum(getattr(q, of) for q in questions) for of in ("points", "minutes"))
+        about = f"{len(questions)} questions, {points} points, about {minutes} minutes"
+        say(f"{each.name:<6} {each.title:<22} {about}, edition {each.edition}")
+    return 0
+
+
+def roster_of(options: argparse.Namespace) -> Roster | None:
+    """Read the class list, if one is given, and print how it was read."""
+    if options.students is None:
+        if options.id_column or options.name_column:
+            raise ValueError("--id-column and --name-column need a class list: add --students")
+        return None
+    roster = read_roster(
+        options.students, id_column=options.id_column, name_column=options.name_column
+    )
+    say(roster.describe())
+    return roster
+
+
+def make(options: argparse.Namespace) -> int:
+    """Write a notebook for each student. Return 1 if an edited one was in the way."""
+    chosen = entry(options.sheet)
+    chosen.questions(options.edition)
+    roster = roster_of(options)
+    students = [Student(_student_id(options))] if roster is None else roster.students
+    key = _key(options, may_make=True)
+    options.out.mkdir(parents=True, exist_ok=True)
+    progress = Progress("made", len(students))
+    written, kept = [], []
+    for student in students:
+        sheet = _sheet(chosen, key, student.id, options.edition)
+        made = notebooks.for_student(chosen, sheet)
+        path = options.out / f"sheet-{chosen.name}-{file_part(student.id)}.ipynb"
+        if options.force or _can_replace(path, made, notebooks.for_student):
+            path.write_text(notebooks.dumps(made), encoding="utf-8")
+            written.append(path)
+        else:
+            kept.append(path)
+        if options.print:
+            _write_page(path, printing.page(chosen, sheet, made), printing.browser() is not None)
+        progress.step()
+    if written:
+        where = written[0] if len(students) == 1 else options.out
+        about = f"sheet {chosen.name} ({chosen.title}, edition {sheet.edition})"
+        say(f"Made {count(len(written), 'notebook')} of {about}: {where}")
+    if options.print and printing.browser() is None:
+        say("Chromium is not installed, so there are no PDFs. Print the HTML pages instead.")
+    for path in kept:
+        say(_not_replaced(path))
+    return 1 if kept else 0
+
+
+def answers(options: argparse.Namespace) -> int:
+    """Print a student's answers, or write the instructor's edition of their sheet."""
+    chosen = entry(options.sheet)
+    student = _student_id(options)
+    key = _key(options, may_make=plain_id(student) == SAMPLE)
+    sheet = _sheet(chosen, key, student, options.edition)
+    if options.out is None:
+        _print_answers(sheet)
+        return 0
+    made = notebooks.for_instructor(chosen, sheet)
+    suffix = options.out.suffix.lower()
+    options.out.parent.mkdir(parents=True, exist_ok=True)
+    if suffix in {".html", ".pdf"}:
+        pdf = suffix == ".pdf" or printing.browser() is not None
+        _write_page(options.out, printing.page(chosen, sheet, made), pdf)
+    elif options.force or _can_replace(options.out, made, notebooks.for_instructor):
+        options.out.write_text(notebooks.dumps(made), encoding="utf-8")
+    else:
+        say(_not_replaced(options.out))
+        return 1
+    say(f"The instructor's edition: {options.out}")
+    return 0
+
+
+def _student_id(options: argparse.Namespace) -> str:
+    student: str = options.student.strip()
+    if not student:
+        raise ValueError("--student is empty")
+    return student
+
+
+def _key(options: argparse.Namespace, *, may_make: bool) -> str:
+    key, message = key_of(options.key, may_make=may_make)
+    if message:
+        say(message)
+    return key
+
+
+def _sheet(chosen: Entry, key: str, student: str, edition: int | None) -> Sheet:
+    seed = seed_of(key, chosen.name, student)
+    return Sheet(chosen.name, student=student, seed=seed, edition=edition)
+
+
+def _print_answers(sheet: Sheet) -> None:
+    titles = notebooks.headings(sheet.entry)
+    for name, question in sheet.questions.items():
+        solved = sheet.solved(name)
+        say(f"{titles.get(name, name)} ({question.points} points)")
+        for line in question.form.show(solved.answer).strip().splitlines():
+            say(f"   {line}")
+        say(f"   {solved.why}")
+        say()
+
+
+def _write_page(path: Path, page: str, pdf: bool) -> None:
+    path.with_suffix(".html").write_text(page, encoding="utf-8")
+    if pdf:
+        printing.to_pdf(path.with_suffix(".html"), path.with_suffix(".pdf"))
+
+
+def _can_replace(
+    path: Path, new: notebooks.Notebook, render: Callable[[Entry, Sheet], notebooks.Notebook]
+) -> bool:
+    """Return whether the file is missing, or has only text that `render` can produce again."""
+    if not path.exists() or not path.stat().st_size:
+        return True
+    try:
+        old = json.loads(path.read_bytes())
+        if _texts(old) == _texts(new):
+            return True
+        about = old["metadata"]["redislab"]
+        sheet = Sheet(about["sheet"], **{k: about[k] for k in ("student", "seed", "edition")})
+        return _texts(old) == _texts(render(sheet.entry, sheet))
+    except (ValueError, LookupError, TypeError, AttributeError):
+        return False
+
+
+def _texts(notebook: notebooks.Notebook) -> list[str]:
+    return [text for cell in notebook["cells"] if (text := notebooks.text_of(cell).strip())]
+
+
+def _not_replaced(path: Path) -> str:
+    return (
+        f"Did not overwrite {path}, because it has answers or other changes. Choose another --out,"
+        " or add --force."
+    )

@@ -1,0 +1,115 @@
+"""Turn graded notebooks into one grade per student and sheet."""
+
+from __future__ import annotations
+
+from collections import defaultdict
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
+
+from redislab.sheets.catalog import entry
+from redislab.sheets.classlist import Student
+from redislab.sheets.overrides import Overrides
+from redislab.sheets.records import Flag, Grade, Pile, Task
+from redislab.sheets.seeds import plain_id
+
+VERSION_RULE = "All versions of a sheet are graded, and the one with the most points counts."
+NOTHING = "nothing was handed in"
+NEEDS_REVIEW = "Needs review by the instructor"
+
+
+def settle(
+    pile: Pile,
+    graded: Iterable[Grade],
+    students: Sequence[Student] = (),
+    overrides: Overrides | None = None,
+) -> list[Grade]:
+    """Return the final grades, by sheet and then in the order of the class list.
+
+    Args:
+        pile: what was handed in.
+        graded: a grade for each of its tasks, in any order.
+        students: the class; without it, everyone who is named in the pile.
+        overrides: the instructor's decisions.
+    """
+    by_file = {each.file: each for each in graded}
+    versions: dict[tuple[str, str], list[tuple[Task, Grade]]] = defaultdict(list)
+    for task in pile.tasks:
+        versions[task.work.sheet, task.student.id].append((task, by_file[str(task.work.path)]))
+    settled = []
+    for sheet, edition in pile.editions.items():
+        questions = entry(sheet).questions(edition)
+        possible = sum(each.points for each in questions)
+        flags = [each for each in pile.flags if each.sheet in {"", sheet}]
+        named = {t.student for t in pile.tasks if t.work.sheet == sheet}
+        named |= {each.student for each in flags if each.student}
+        for student in students or sorted(named, key=lambda each: plain_id(each.id)):
+            own = versions[sheet, student.id]
+            grade = _best(own) if own else Grade(student, sheet, possible)
+            grade = _flagged(grade, [each for each in flags if each.student in {None, student}])
+            grade = _on_scale(grade, possible)
+            if not own and not grade.held:
+                grade = replace(grade, notes=(NOTHING,))
+            if overrides is not None:
+                grade = overrides.apply(grade, questions)
+            grade = _with_doubts(grade, own)
+            if grade.held and grade.marks:
+                note = "This grade is provisional until the instructor has reviewed it."
+                grade = replace(grade, notes=(*grade.notes, note))
+            settled.append(grade)
+    return settled
+
+
+def _best(versions: list[tuple[Task, Grade]]) -> Grade:
+    """Pick the best version. Of equal ones, the first by name counts."""
+    ranked = sorted(versions, key=lambda each: (-each[1].points / each[1].possible, each[0].name))
+    task, best = ranked[0]
+    if len(ranked) == 1:
+        return replace(best, file=task.name)
+    # The name of an assigned file may be another student's.
+    shown = ", ".join(
+        f"{'an assigned file' if task.assigned else _short(task, versions)}"
+        f" ({grade.points:g} of {grade.possible})"
+        for task, grade in ranked
+    )
+    note = f"{len(ranked)} versions were graded, and the best one counts: {shown}"
+    return replace(best, file=task.name, notes=(note, *best.notes))
+
+
+def _short(task: Task, versions: list[tuple[Task, Grade]]) -> str:
+    """Return the file's name, with its folders only if another version has the same name."""
+    names = [each.work.path.name for each, _ in versions]
+    return task.name if names.count(task.work.path.name) > 1 else task.work.path.name
+
+
+def _flagged(grade: Grade, flags: Sequence[Flag]) -> Grade:
+    holds = {
+        "never": False,
+        "if missing": not grade.marks,
+        "if zero": not grade.points,
+        "always": True,
+    }
+    remarks = dict.fromkeys(each.text for each in flags if holds[each.hold] or not each.quiet)
+    held = grade.held or any(holds[each.hold] for each in flags)
+    return replace(grade, remarks=(*grade.remarks, *remarks), held=held)
+
+
+def _on_scale(grade: Grade, possible: int) -> Grade:
+    """Hold a grade whose edition has another total than the gradebook's column."""
+    if grade.possible == possible:
+        return grade
+    remark = f"its edition has {grade.possible} points, but the class's has {possible}"
+    return replace(grade, remarks=(*grade.remarks, remark), held=True)
+
+
+def _with_doubts(grade: Grade, versions: list[tuple[Task, Grade]]) -> Grade:
+    """Hold a grade that the grader doubts in any version, unless an override settles the doubt."""
+    settled = [f": Question {n} (" for n, mark in enumerate(grade.marks, 1) if mark.overridden]
+    doubts = [
+        note if task.name == grade.file else f"{task.name}: {note}"
+        for task, each in versions
+        for note in each.notes
+        if note.startswith(NEEDS_REVIEW) and not any(label in note for label in settled)
+    ]
+    if not doubts or grade.is_decided or grade.points >= grade.possible:
+        return grade
+    return replace(grade, remarks=(*grade.remarks, *doubts), held=True)

@@ -1,0 +1,280 @@
+"""Work out who uploaded a file, from the name that the learning platform gave it.
+
+    Moodle      Ada Okafor_501_assignsubmission_file/x.ipynb
+                Ada Okafor_501_assignsubmission_file_x.ipynb
+    Canvas      okaforada_LATE_31001_9900101_x.ipynb
+    Blackboard  Sheet 3_aokafor_attempt_2026-03-01-09-30-00_x.ipynb
+
+The student chooses the `x` and everything inside a zip file, so only the leftmost match counts.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import unicodedata
+from collections import defaultdict
+from collections.abc import Callable, Sequence
+from dataclasses import dataclass
+from enum import IntEnum
+from functools import lru_cache
+
+from redislab.sheets.classlist import Student
+from redislab.sheets.seeds import plain_id
+
+ID_IN_PATH_MIN = 4
+"""How long a student's ID must be to be looked for in the names of files."""
+
+_PATTERNS = {
+    "Moodle": re.compile(r"(?P<name>.*?)_(?P<account>\d+)_assignsubmission_"),
+    "Canvas": re.compile(
+        r"(?:(?P<name>[^\sA-Z_]*?(?:_[^\sA-Z\d_]+)*?)[_-])??(?:(?:LATE|late)_)?"
+        r"(?<![^_-])(?P<account>[1-9]\d*)_(?:question_\d+_)?(?P<attachment>\d+)_"
+    ),
+    # The word "attempt" is translated.
+    "Blackboard": re.compile(r"(?P<account>.+?_.+?)_[^\W\d_]+_\d{4}(?:-\d\d){5}(?=[_.]|$)"),
+}
+_ANONYMOUS = {"", "participant", "anon", "anonymous"}
+
+
+@dataclass(frozen=True)
+class Uploader:
+    """What a platform's file name says.
+
+    Attributes:
+        platform: "Moodle", "Canvas" or "Blackboard".
+        name: of the person; "" if the platform gives none.
+        account: the platform's number, or Blackboard's "assignment_username".
+        download: the path of the folder or zip file that the platform made.
+    """
+
+    platform: str
+    name: str
+    account: str
+    download: tuple[str, ...]
+
+
+def _has_long_numbers(found: re.Match[str]) -> bool:
+    return len(found["account"]) >= 3 and len(found["attachment"]) >= 5
+
+
+def uploader_in(
+    parts: Sequence[str], is_canvas: Callable[[re.Match[str]], bool] = _has_long_numbers
+) -> Uploader | None:
+    """Parse the outermost part of a path that a platform has named.
+
+    Canvas's names have no keyword, so `is_canvas` has to tell them from "sheet_3_2026_final".
+    """
+    for at, part in enumerate(parts):
+        matches = {name: found for name, each in _PATTERNS.items() if (found := each.match(part))}
+        if "Canvas" in matches and not is_canvas(matches["Canvas"]):
+            del matches["Canvas"]
+        if matches:
+            platform = min(matches, key=lambda each: matches[each].end())
+            name = matches[platform].groupdict().get("name") or ""
+            name = "" if name.casefold() in _ANONYMOUS else name
+            return Uploader(platform, name, matches[platform]["account"], tuple(parts[:at]))
+    return None
+
+
+class Evidence(IntEnum):
+    """How well a file's name identifies a student. Stronger evidence is greater."""
+
+    OUTSIDER = 0
+    """It names someone who is not in the class list."""
+    NONE = 1
+    """It names nobody, or several students, so only the sheet can say whose it is."""
+    NAME = 2
+    ACCOUNT = 3
+
+
+@dataclass(frozen=True)
+class Sender:
+    """Who handed in a file, as far as its name shows.
+
+    Attributes:
+        evidence: how sure that is.
+        students: who it can be: one student, several of the same name, or none.
+        account: tells a platform's uploaders apart; "" if no platform named the file.
+        label: the uploader, for messages.
+    """
+
+    evidence: Evidence = Evidence.NONE
+    students: tuple[Student, ...] = ()
+    account: str = ""
+    label: str = ""
+
+
+class Directory:
+    """Looks up students by ID, alias or name.
+
+    Args:
+        students: the class.
+        platform: the platform that exported the class list, if any.
+    """
+
+    def __init__(self, students: Sequence[Student], platform: str = "") -> None:
+        self._students = students
+        self._platform = platform.casefold()
+        self._ids = {plain_id(each.id): each for each in students}
+        self._aliases: dict[str, list[Student]] = defaultdict(list)
+        for student in students:
+            for alias in {plain_id(each) for each in student.aliases if each}:
+                self._aliases[alias].append(student)
+
+    def by_id(self, text: str) -> Student | None:
+        """Return the student with this ID."""
+        return self._ids.get(plain_id(text))
+
+    def by_alias(self, text: str) -> Student | None:
+        """Return the only student with this platform ID, login or email address."""
+        found = self._aliases.get(plain_id(text), [])
+        return found[0] if len(found) == 1 else None
+
+    def by_name(self, name: str, *, lossy: bool = False) -> tuple[Student, ...]:
+        """Return the students with this name, in any order, case and punctuation.
+
+        Accents are ignored only if nobody has the name as it is written. With `lossy`, letters
+        outside ASCII may also be missing, as in Canvas's file names.
+        """
+        folds: list[Callable[[str], str]] = [str, _without_accents]
+        for fold in [*folds, _ascii_only] if lossy else folds:
+            wanted = _words(fold(name))
+            found = tuple(s for s in self._students if _same(wanted, _words(fold(s.name))))
+            if found:
+                return found
+        return ()
+
+    def names_student(self, parts: Sequence[str]) -> bool:
+        """Return whether a path has a student's name where a platform or instructor puts it."""
+        uploader = uploader_in(parts)
+        return any(map(self.by_name, parts if uploader is None else [uploader.name]))
+
+    def senders(self, paths: Sequence[Sequence[str]], source: str = "") -> list[Sender]:
+        """Identify the sender of each path. `source` is the name of the folder around them."""
+        around = uploader_in([source], self._is_canvas)
+        uploaders = [uploader_in(parts, self._is_canvas) or around for parts in paths]
+        downloads: dict[tuple[str, tuple[str, ...]], set[Uploader]] = defaultdict(set)
+        for uploader in filter(None, uploaders):
+            downloads[uploader.platform, uploader.download].add(uploader)
+        known: dict[Uploader, Sender] = {}
+        for (platform, _), group in downloads.items():
+            identify = self._by_username if platform == "Blackboard" else self._by_number
+            known |= identify(group)
+        return [
+            self._unlabeled(parts) if uploader is None else known[uploader]
+            for parts, uploader in zip(paths, uploaders, strict=True)
+        ]
+
+    def _is_canvas(self, found: re.Match[str]) -> bool:
+        name, account = found["name"] or "", found["account"]
+        if self.by_name(name, lossy=True) or self.by_alias(account):
+            return True
+        if self._platform == "canvas":
+            return _has_long_numbers(found) or (bool(name) and found.string.endswith(".ipynb"))
+        has_id = self.by_id(account) or self.by_id(found["attachment"])
+        return _has_long_numbers(found) and not has_id
+
+    def _by_number(self, group: set[Uploader]) -> dict[Uploader, Sender]:
+        """Identify the uploaders of one Moodle or Canvas download."""
+        named = {u: self.by_name(u.name, lossy=u.platform == "Canvas") for u in group}
+        numbered = {u: self.by_alias(u.account) for u in group}
+        are_aliases = any(numbered.values())
+        for uploader in group:
+            student = self.by_id(uploader.account)
+            if not are_aliases or (student in named[uploader] and not numbered[uploader]):
+                numbered[uploader] = student
+        # A platform's number can equal an unrelated student ID by chance. The numbers count only
+        # if the class list is known to have them: it is Canvas's own, or most names confirm them.
+        confirmed = {
+            u for u in group if numbered[u] in named[u] and (are_aliases or len(named[u]) == 1)
+        }
+        is_canvas = self._platform == "canvas" and all(u.platform == "Canvas" for u in group)
+        has_numbers = is_canvas or 2 * len(confirmed) > sum(map(bool, named.values()))
+        has_names = any(each.name for each in self._students)
+        found = {}
+        for uploader in group:
+            student, students = numbered[uploader], named[uploader]
+            comparable = bool(uploader.name) and has_names
+            trusted = has_numbers or uploader in confirmed or (are_aliases and not comparable)
+            if student and trusted:
+                evidence, students = Evidence.ACCOUNT, (student,)
+            elif has_numbers or (comparable and not students):
+                evidence = Evidence.OUTSIDER
+            else:
+                evidence = Evidence.NAME if len(students) == 1 else Evidence.NONE
+            account = f"{uploader.platform} {uploader.account}"
+            label = f"{uploader.name} ({account})" if uploader.name else account
+            found[uploader] = Sender(evidence, students, account, label)
+        return found
+
+    def _by_username(self, group: set[Uploader]) -> dict[Uploader, Sender]:
+        """Identify the uploaders of one Blackboard download."""
+        # Both the assignment and the username may contain underscores, but all files share the
+        # assignment. Without this limit, the stranger "j_smith" would pass for "smith".
+        shared = os.path.commonprefix([each.account for each in group]).count("_")  # noqa: RUF071
+        logins = {
+            each: [each.account.split("_", at + 1)[-1] for at in range(max(shared, 1))]
+            for each in group
+        }
+        students = {u: next(filter(None, map(self._by_login, logins[u])), None) for u in group}
+        has_logins = self._platform == "blackboard" or any(students.values())
+        unknown = Evidence.OUTSIDER if has_logins else Evidence.NONE
+        found = {}
+        for uploader, student in students.items():
+            account = f"Blackboard {logins[uploader][-1]}"
+            found[uploader] = (
+                Sender(Evidence.ACCOUNT, (student,), account, account)
+                if student
+                else Sender(unknown, (), account, account)
+            )
+        return found
+
+    def _by_login(self, login: str) -> Student | None:
+        return self.by_alias(login) or self.by_id(login)
+
+    def _unlabeled(self, parts: Sequence[str]) -> Sender:
+        """Look for a folder named after a student, or for an ID, from the outside in."""
+        for at, part in enumerate(parts):
+            words = {*re.split(r"[^\w@.-]+|[_-]|\.(?=\w+$)", part), part}
+            ids = {self.by_id(word) for word in words if len(word) >= ID_IN_PATH_MIN}
+            students = tuple(each for each in ids if each is not None)
+            if not students and at < len(parts) - 1:
+                name = re.sub(r"(?i)\.zip$", "", part)
+                alias = self.by_alias(name) if len(name) >= ID_IN_PATH_MIN else None
+                students = (alias,) if alias else self.by_name(name)
+            if len(students) == 1:
+                return Sender(Evidence.NAME, students)
+        return Sender()
+
+
+@lru_cache(maxsize=8192)
+def _words(name: str) -> tuple[str, ...]:
+    """Split a name into lowercase words. Combining marks are part of a word in many scripts."""
+    text = unicodedata.normalize("NFKC", name).casefold()
+    text = re.sub("['\u2019\u02bc`\u200c\u200d]", "", text)
+    return tuple("".join(c if unicodedata.category(c)[0] in "LMN" else " " for c in text).split())
+
+
+def _without_accents(name: str) -> str:
+    return re.sub("[\u0300-\u036f]", "", unicodedata.normalize("NFKD", name.casefold()))
+
+
+def _ascii_only(name: str) -> str:
+    return unicodedata.normalize("NFC", name).encode("ascii", "ignore").decode()
+
+
+def _same(one: tuple[str, ...], other: tuple[str, ...]) -> bool:
+    """Return whether the words of either name, in some order, spell the other."""
+    first, second = "".join(one), "".join(other)
+    if not first or len(first) != len(second):
+        return False
+    return _spells(one, second) or _spells(other, first)
+
+
+def _spells(words: tuple[str, ...], text: str) -> bool:
+    return not words or any(
+        _spells(words[:at] + words[at + 1 :], text[len(word) :])
+        for at, word in enumerate(words)
+        if text.startswith(word) and word not in words[:at]
+    )

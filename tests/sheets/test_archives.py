@@ -1,0 +1,125 @@
+"""Reading zip files: limits, damage, and the encodings of names."""
+
+import io
+import tempfile
+import unicodedata
+import zipfile
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from redislab.sheets import archives
+from redislab.sheets.archives import DEPTH_MAX, UPLOAD_MAX, Quota, collect
+from redislab.sheets.classlist import Student
+from tests.sheets.handins import gradebook, moodle, notebook, settled, write, zipped
+
+SHEET = notebook("1", "worth 2")
+GOOD = zipped({"x.ipynb": SHEET})
+
+
+def nested(depth):
+    return {"x.ipynb": SHEET} if depth == 0 else {"inner.zip": nested(depth - 1)}
+
+
+def patched(offset, data):
+    """Return GOOD with a field of its central directory changed."""
+    at = GOOD.index(b"PK\x01\x02") + offset
+    return GOOD[:at] + data + GOOD[at + len(data) :]
+
+
+@pytest.mark.parametrize(
+    ("upload", "reason"),
+    [
+        (GOOD[:-30], "damaged or incomplete"),
+        (b"", "damaged or incomplete"),
+        ({}, "is empty"),
+        (patched(8, b"\x01"), "encrypted"),
+        (patched(10, b"\x0c"), "unusual method"),
+        (patched(16, b"\0\0\0\0"), "data in the zip is damaged"),
+        (patched(24, b"\xff\xff\xff\x7f"), "larger than 50 MB"),
+        (nested(DEPTH_MAX - 1), "nested more than"),
+        ({f"{n}.pdf": b"" for n in range(UPLOAD_MAX.files + 1)}, "more than 1,000 files"),
+        ({"x.rar": b"Rar!"}, "only zip archives"),
+        ({".x.ipynb": SHEET}, "hidden"),
+    ],
+    ids=lambda value: value if isinstance(value, str) else "",
+)
+def test_a_bad_upload_is_explained_and_affects_only_its_sender(tmp_path, upload, reason):
+    files = {moodle("Ada", 1, "a.zip"): upload, moodle("Bo", 2): notebook("2", "worth 1")}
+    write(tmp_path, {"all.zip": files})
+    pile, grades = settled(tmp_path / "all.zip", [Student("1", "Ada"), Student("2", "Bo")])
+    assert gradebook(grades) == {"1": None, "2": 1}
+    ((name, found),) = pile.strays.items()
+    assert name.startswith(moodle("Ada", 1, "a.zip"))
+    assert reason in found
+
+
+def test_the_deepest_allowed_zip_is_read(tmp_path):
+    (file,) = collect(write(tmp_path, nested(DEPTH_MAX)))
+    assert (file.name, file.work.student) == ("inner.zip/" * DEPTH_MAX + "x.ipynb", "1")
+
+
+def test_nested_zips_share_their_uploads_size_limit(tmp_path, monkeypatch):
+    monkeypatch.setattr(archives, "UPLOAD_MAX", Quota(10, 1))
+    half = {"x.txt": b"x" * 600_000}
+    files = {moodle("A", 1, "a.zip"): {"1.zip": half, "2.zip": half}, moodle("B", 2, "b.zip"): half}
+    first, second = collect(write(tmp_path, files))
+    assert first.reason == "the zip file unpacks to more than 1 MB"
+    assert second.parts[-1] == "x.txt"
+
+
+def test_a_damaged_download_is_an_error(tmp_path):
+    with pytest.raises(ValueError, match=r"all\.zip: the zip file is damaged"):
+        collect(write(tmp_path, {"all.zip": GOOD[:50]}) / "all.zip")
+
+
+@pytest.mark.parametrize(
+    ("name", "encoding"),
+    [
+        ("Jörg Müller", "cp437"),
+        ("Søren João", "cp850"),
+        ("王小明", "gbk"),
+        ("表 太郎", "cp932"),  # the second byte of 表 is a backslash
+        ("Мария Иванова", "cp866"),
+        (unicodedata.normalize("NFD", "김민준 Jörg"), "utf-8"),
+    ],
+)
+def test_names_without_the_utf8_flag_find_their_student(tmp_path, name, encoding):
+    raw = name.encode(encoding)
+    data = zipped({moodle("Q" * len(raw), 1): SHEET}).replace(b"Q" * len(raw), raw)
+    name = unicodedata.normalize("NFC", name)
+    _, grades = settled(write(tmp_path, {"all.zip": data}) / "all.zip", [Student("1", name)])
+    assert (grades["1"].points, grades["1"].file) == (2, moodle(name, 1))
+
+
+def test_every_file_is_reported_and_nothing_extracted_remains(tmp_path, monkeypatch):
+    scratch = tmp_path / "scratch"
+    scratch.mkdir()
+    monkeypatch.setattr(tempfile, "tempdir", str(scratch))
+    inside = {"../../up.ipynb": SHEET, "a\\b.ipynb": SHEET, "__MACOSX/a": b"", "__MACOSX/b": b""}
+    write(tmp_path / "in", {"z.zip": inside, "n.pdf": b"", "renamed.ipynb": GOOD})
+    assert {each.name: bool(each.work) for each in collect(tmp_path / "in")} == {
+        "n.pdf": False,
+        "renamed.ipynb/x.ipynb": True,
+        "z.zip/__MACOSX": False,
+        "z.zip/a/b.ipynb": True,
+        "z.zip/up.ipynb": True,
+    }
+    assert list(scratch.iterdir()) == list(tmp_path.rglob("up.ipynb")) == []
+
+
+def test_members_with_one_name_are_both_read(tmp_path):
+    out = io.BytesIO(GOOD)
+    with zipfile.ZipFile(out, "a") as archive, pytest.warns(UserWarning, match="Duplicate"):
+        archive.writestr("x.ipynb", notebook("2"))
+    found = collect(write(tmp_path, {"all.zip": out.getvalue()}))
+    assert len({each.name for each in found}) == len({each.work.student for each in found}) == 2
+
+
+@given(st.integers(0, len(GOOD) - 1), st.binary(min_size=1, max_size=4))
+def test_any_corruption_gives_a_sheet_or_a_reason(tmp_path_factory, at, data):
+    folder = tmp_path_factory.getbasetemp() / "corrupt"
+    found = collect(write(folder, {"a.zip": GOOD[:at] + data + GOOD[at + len(data) :]}))
+    assert found
+    assert all(each.work or each.reason for each in found)

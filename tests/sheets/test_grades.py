@@ -1,0 +1,47 @@
+"""The table of grades and the results per question."""
+
+import csv
+
+from redislab.sheets.classlist import Student
+from redislab.sheets.grades import as_text, by_question, file_part, page, question_table, table
+from redislab.sheets.records import Grade, Mark
+
+
+def test_a_spreadsheet_shows_names_and_numbers_as_they_are():
+    students = [Student("0042", '=HYPERLINK("x")'), Student("7", "@Bo"), Student("1e5", "Cy")]
+    text = table([Grade(each, "1", 20) for each in students], separator=";")
+    rows = list(csv.reader(text.splitlines(), delimiter=";"))
+    assert rows[1][:2] == ['="0042"', '="=HYPERLINK(""x"")"']
+    assert rows[2][:2] == ["7", '="@Bo"']
+    assert rows[3][0] == '="1e5"'
+    assert as_text("Jean-Luc") == "Jean-Luc"
+    plain = table([Grade(students[0], "1", 20)], plain=True)
+    assert plain.splitlines()[1].startswith("0042,")
+
+
+def test_pages_and_file_names_take_any_name():
+    grade = Grade(Student("../a<b>", "<script>"), "1", 20)
+    assert "<script>" not in page(grade)
+    assert "/" not in file_part(grade.student.id)
+    assert file_part("a b") != file_part("a/b")
+
+
+def test_a_held_grade_is_no_zero_and_remarks_stay_off_the_page():
+    marks = (Mark("request", 2, 3),)
+    copier = Grade(Student("1"), "1", 3, marks, remarks=("copied from Ada",), held=True)
+    unreadable = Grade(Student("2"), "1", 3, remarks=("damaged",), held=True)
+    assert table([copier, unreadable]).splitlines()[1:] == [
+        "1,,1,2,3,2,NEEDS REVIEW: copied from Ada",
+        "2,,1,,3,,NEEDS REVIEW: damaged",
+    ]
+    assert table([copier], plain=True).splitlines()[1].startswith("1,,1,,3,,")
+    assert "Ada" not in page(copier)
+
+
+def test_results_per_question_count_only_graded_notebooks():
+    def grade(points, answer, **more):
+        return Grade(Student("1"), "1", 4, (Mark("cache", points, 4, answer),), **more)
+
+    grades = [grade(4, "x"), grade(1, "x"), grade(0, "x"), grade(0, ""), grade(4, "x", held=True)]
+    results = by_question([*grades, Grade(Student("2"), "1", 4)])
+    assert question_table(results, separator=";").splitlines()[1:] == ["1;1;cache;1,25;4;1;1;1;1"]

@@ -1,0 +1,104 @@
+"""The instructor's overrides: points, assigned files, and bad rows."""
+
+from dataclasses import replace
+
+import pytest
+
+from redislab.sheets.classlist import Student
+from redislab.sheets.matching import sort_out
+from redislab.sheets.overrides import COLUMNS, Overrides, OverridesError
+from redislab.sheets.records import Grade, Mark
+from redislab.sheets.results import NEEDS_REVIEW, settle
+from tests.sheets.classes import KEY
+from tests.sheets.handins import gradebook, moodle, notebook, settled, write
+
+CLASS = [Student("0041", "Ada"), Student("42", "Bo"), Student("43", "Cy")]
+FILES = {
+    moodle("Ada", 1): notebook("41", "worth 2"),
+    moodle("Bo", 2): notebook("41", "worth 1"),
+    moodle("Cyril", 3): notebook("43", "worth 2"),
+}
+
+
+def overrides_of(folder, *rows):
+    path = folder / "overrides.csv"
+    path.write_text("\n".join([",".join(COLUMNS), *rows]), encoding="utf-8")
+    return Overrides(path, CLASS)
+
+
+@pytest.mark.parametrize(
+    ("rows", "expected"),
+    [
+        ([], [2, None, None]),
+        (["42,5,,0,,Copied", "41,5,joined,1.5,,Close"], [3.5, 0, None]),
+        (["41,5,,9,,Oral exam", "41,5,1,0,,Guessed"], [9, None, None]),
+        (["42,5,2,1,,One question does not settle a conflict"], [2, None, None]),
+        (["41,3,,9,,Another sheet", "43,3,,,gone.ipynb,Another sheet"], [2, None, None]),
+        ([f"43,5,,,{moodle('Cyril', 3)},Full name"], [2, None, 2]),
+        (["42,5,,,Bo_2_assignsubmission_file,Worked in a pair"], [2, 1, None]),
+        ([f"Nobody,5,,,{moodle('Cyril', 3)},Not enrolled"], [2, None, 0]),
+    ],
+)
+def test_overrides_decide_grades(tmp_path, rows, expected):
+    overrides = overrides_of(tmp_path, *rows)
+    _, grades = settled(write(tmp_path / "in", FILES), CLASS, overrides=overrides)
+    assert list(gradebook(grades).values()) == expected
+
+
+@pytest.mark.parametrize(
+    ("row", "problem"),
+    [
+        ("99,5,,1,,Why", "the class list has no student '99'"),
+        ("42,,,1,,Why", "the sheet is missing"),
+        ("42,9,,1,,Why", "there is no sheet '9'"),
+        ("42,5,,1,,", "the reason is missing"),
+        ("42,5,,,,Why", "a row needs either points"),
+        ("42,5,,nan,,Why", "the points must be a number"),
+        ("42,5,,-1,,Why", "the points must be a number"),
+        ("42,5,,1,5,,Why", "it has more cells than headings"),
+        ("42,5,,99,,Why", "99 points are more than"),
+        ("42,5,1,9,,Why", "9 points are more than"),
+        ("42,5,77,1,,Why", "there is no question '77'"),
+        ("41,5,remapped,2,,Why", "row 2 already sets these points"),
+        ("42,5,,,y.ipynb,Why", "the hand-ins of sheet 5 have no file y.ipynb"),
+        ("42,5,,,x.ipynb,Why", "3 files are called x.ipynb"),
+    ],
+)
+def test_a_bad_row_is_named(tmp_path, row, problem):
+    def load():
+        overrides = overrides_of(tmp_path, "41,5,1,1,,Fine", ",,,,,", row)
+        pile = sort_out(write(tmp_path / "in", FILES), KEY, CLASS, overrides=overrides)
+        overrides.check(pile, has_class_list=True)
+
+    with pytest.raises(OverridesError, match=f"bad rows:\n  row 4: {problem}"):
+        load()
+
+
+@pytest.mark.parametrize("encoding", ["utf-8-sig", "utf-16", "cp1252"])
+@pytest.mark.parametrize("separator", [";", "\t"])
+def test_a_spreadsheets_own_format_is_read(tmp_path, encoding, separator):
+    text = 'Reason;Points;Sheet;Student\r\nMündlich;7,5;Sheet 5;"=""0041"""\r\n'
+    path = tmp_path / "o.csv"
+    path.write_bytes(text.replace(";", separator).encode(encoding))
+    (row,) = Overrides(path, CLASS).rows
+    assert (row.student, row.sheet, row.points, row.reason) == ("0041", "5", 7.5, "Mündlich")
+
+
+def test_a_misspelled_heading_is_refused(tmp_path):
+    path = tmp_path / "o.csv"
+    path.write_text("student,sheet,qestion,points,reason\n42,5,1,2,Why\n", encoding="utf-8")
+    with pytest.raises(OverridesError, match="with the headings"):
+        Overrides(path, CLASS)
+
+
+@pytest.mark.parametrize(
+    ("rows", "held"),
+    [([], True), (["41,5,2,1,,Why"], True), (["41,5,1,0,,Why"], False), (["41,5,,0,,Why"], False)],
+)
+def test_a_doubt_of_the_grader_holds_the_grade_until_it_is_overridden(tmp_path, rows, held):
+    pile = sort_out(write(tmp_path / "in", {"x.ipynb": notebook("41")}), KEY, CLASS)
+    marks = (Mark("remapped", 0, 2), Mark("joined", 0, 2))
+    note = f"{NEEDS_REVIEW}: Question 1 (remapped): the grader failed."
+    possible = settle(replace(pile, tasks=[]), [], CLASS)[0].possible
+    graded = Grade(CLASS[0], "5", possible, marks, str(pile.tasks[0].work.path), (note,))
+    assert settle(pile, [graded], CLASS, overrides_of(tmp_path, *rows))[0].held is held
