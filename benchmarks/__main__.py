@@ -14,6 +14,7 @@ from pathlib import Path
 from benchmarks.cluster import cluster_rows
 from benchmarks.clusterlab import clusterlab_rows
 from benchmarks.eviction import eviction_rows
+from benchmarks.grading import grading_rows
 from benchmarks.lessons import lesson_rows
 from benchmarks.page import page_rows
 from benchmarks.persistence import persistence_rows
@@ -39,6 +40,7 @@ ROWS = {
     "proxy": proxy_rows,
     "page": page_rows,
     "lessons": lesson_rows,
+    "grading": grading_rows,
 }
 
 

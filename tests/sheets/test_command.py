@@ -4,6 +4,7 @@ import json
 
 import pytest
 
+from benchmarks import grading as benchmark
 from redislab.cli import main
 from redislab.sheets import notebooks
 from redislab.sheets.handedin import read
@@ -157,3 +158,12 @@ def test_overrides_reach_the_table_and_feedback_and_notebooks_cannot_read_secret
     for row, student, reason in ((bo, 43, "Right idea"), (cy, 44, "Oral exam")):
         assert reason in row
         assert reason in (folder / f"feedback/sheet-5-{student}.html").read_text(encoding="utf-8")
+
+
+def test_an_invented_class_gets_the_planted_grades(folder, capfd):
+    outcome = benchmark.run(folder, len(benchmark.ROLES), "5")
+    assert outcome.mismatches == []
+    assert list(outcome.found.values()).count(None) == 2
+    assert len(set(outcome.found.values())) > 3
+    assert outcome.output.partition("Needs your attention:")[2].count("has no grade yet") == 2
+    assert "6 of 6 graded" in capfd.readouterr().err

@@ -1,0 +1,200 @@
+"""Grade an invented class, from a Moodle roster and zip file to the gradebook, in one command.
+
+Every grade is planted, and the gradebook is checked against the plan. Only the command is timed.
+
+    python -m benchmarks grading
+    python -m benchmarks.grading --students 20 --sheet 4 --keep DIR
+"""
+
+from __future__ import annotations
+
+import argparse
+import csv
+import io
+import random
+import subprocess
+import sys
+import tempfile
+import time
+import unicodedata
+import zipfile
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+
+from benchmarks.rows import Plan, Row
+from redislab.sheets import Sheet, notebooks
+from redislab.sheets.catalog import entry
+from redislab.sheets.forms import Choice, Number, Program
+from redislab.sheets.seeds import seed_of
+
+STUDENTS = 100
+SHEET = "3"
+SECONDS_MAX = 600
+KEY = "an invented course"
+
+# In every group of 20 students, the first ones play these parts, and the rest hand in one notebook.
+ROLES = ("all right", "copier", "two versions", "nothing", "nested zip", "one notebook", "damaged")
+GROUP = 20
+
+# 11 and 13 are coprime, so the first 143 students have different names.
+FIRST_NAMES = (
+    *("Ada", "Jörg", "小明", "Мария", "ليلى", "Siobhán"),
+    *("Νίκος", "प्रिया", "민준", "Jean-Luc", "Thị Hương"),
+)
+LAST_NAMES = (
+    *("Okafor", "Müller", "王", "Иванова", "حداد", "O'Neil", "Παππάς"),
+    *("शर्मा", "김", "de la Vega", "Nguyễn", "Kowalski", "佐藤"),
+)
+
+Points = Mapping[str, float | None]
+"""By student ID. None is an empty cell in the gradebook."""
+
+
+@dataclass(frozen=True)
+class Outcome:
+    planted: Points
+    found: Points
+    seconds: float
+    output: str
+
+    @property
+    def mismatches(self) -> list[str]:
+        return [
+            f"{student}: planted {planted}, found {found}"
+            for student in sorted({*self.planted, *self.found})
+            if (planted := self.planted.get(student, "no row"))
+            != (found := self.found.get(student, "no row"))
+        ]
+
+
+def grading_rows(plan: Plan) -> Iterator[Row]:
+    students = GROUP if plan.quick else STUDENTS
+    with tempfile.TemporaryDirectory(prefix="redislab-class-") as folder:
+        outcome = run(Path(folder), students, SHEET)
+    yield Row(f"grading a class of {students}", outcome.seconds, SECONDS_MAX, "at most", "s")
+    wrong = outcome.mismatches
+    yield Row("grades that differ from the plan", len(wrong), 0, "at most", "", "; ".join(wrong))
+
+
+def run(folder: Path, students: int, sheet: str) -> Outcome:
+    """Invent a class in `folder`, grade it with the real command, and read the gradebook."""
+    planted = plant(folder, students, sheet)
+    command = [sys.executable, "-m", "redislab", "sheets", "grade", "download.zip"]
+    command += ["--students", "roster.csv", "--out", "grades.csv", "--gradebook", "import.csv"]
+    start = time.perf_counter()
+    done = subprocess.run(command, cwd=folder, stdout=subprocess.PIPE, check=True)
+    seconds = time.perf_counter() - start
+    with (folder / "import.csv").open(encoding="utf-8-sig", newline="") as file:
+        cells = {row["ID number"]: row[_column(sheet)] for row in csv.DictReader(file)}
+    found = {student: None if cell in {"", "-"} else float(cell) for student, cell in cells.items()}
+    return Outcome(planted, found, seconds, done.stdout.decode(errors="replace"))
+
+
+def plant(folder: Path, students: int, sheet_name: str) -> Points:
+    """Write course.key, roster.csv and download.zip, and return the grades that they deserve."""
+    rng = random.Random(students)
+    heading = ["First name", "Last name", "ID number", "Institution", "Department", "Email address"]
+    roster = [[*heading, _column(sheet_name), "Last downloaded from this course"]]
+    download: dict[str, bytes] = {}
+    planted: dict[str, float | None] = {}
+    copied = b""
+    for number in range(students):
+        student = f"{26_001 + number:07}"
+        first, last = FIRST_NAMES[number % len(FIRST_NAMES)], LAST_NAMES[number % len(LAST_NAMES)]
+        roster.append([first, last, student, "", "", f"s{number}@example.edu", "-", "1766698000"])
+        name = unicodedata.normalize("NFD" if number % 2 else "NFC", f"{first} {last}")
+        prefix = f"{name}_{501 + number}_assignsubmission_file/"
+        role = ROLES[number % GROUP] if number % GROUP < len(ROLES) else "one notebook"
+        sheet = Sheet(sheet_name, student=student, seed=seed_of(KEY, sheet_name, student))
+        if role == "nothing":
+            planted[student] = 0
+        elif role == "copier":
+            download[f"{prefix}sheet.ipynb"], planted[student] = copied, None
+        elif role == "damaged":
+            download[f"{prefix}sheet.ipynb"], planted[student] = copied[:500], None
+        else:
+            data, planted[student] = _notebook(sheet, rng, 1 if role == "all right" else 0.7)
+            if role == "all right":
+                copied = data
+            elif role == "two versions":
+                download[f"{prefix}{rng.choice(['draft', 'v2'])}.ipynb"] = _notebook(sheet, rng, 0)[
+                    0
+                ]
+            if role == "nested zip":
+                download[f"{prefix}work.zip"] = _zipped(
+                    {"work/sheet.ipynb": data, "a.pdf": b"%PDF"}
+                )
+            else:
+                download[f"{prefix}sheet.ipynb"] = data
+    (folder / "course.key").write_text(KEY, encoding="utf-8")
+    with (folder / "roster.csv").open("w", encoding="utf-8", newline="") as file:
+        csv.writer(file).writerows(roster)
+    (folder / "download.zip").write_bytes(_zipped(download))
+    return planted
+
+
+def _column(sheet: str) -> str:
+    return f"Assignment: {entry(sheet).label} (Real)"
+
+
+def _notebook(sheet: Sheet, rng: random.Random, chance: float) -> tuple[bytes, float]:
+    """Return a notebook in which each answer is right with this chance, and its points."""
+    made = notebooks.for_student(sheet.entry, sheet)
+    points = 0
+    for cell in made["cells"]:
+        if not (name := notebooks.question_of(cell)):
+            continue
+        question = sheet.question(name)
+        if rng.random() < chance:
+            answer = sheet.solved(name).answer
+            points += question.points
+            if isinstance(question.form, Program):
+                notebooks.put(cell, f"import time\n\nimport redis\n{answer}")
+                continue
+        else:
+            answer = _wrong(sheet, name) if rng.random() < 0.7 else None
+        notebooks.put(cell, f"{name} = {answer!r}")
+    return notebooks.dumps(made).encode(), points
+
+
+def _wrong(sheet: Sheet, name: str) -> object:
+    """Return an answer that is worth nothing, without asking the grader."""
+    question, right = sheet.question(name), sheet.solved(name).answer
+    if question.trial is not None:
+        return None  # a trial may give partial credit
+    if isinstance(question.form, Choice):
+        return next(each for each in question.form.options if each != right)
+    return round(right) * 7 + 12_345 if isinstance(question.form, Number) else "no idea"
+
+
+def _zipped(files: Mapping[str, bytes]) -> bytes:
+    out = io.BytesIO()
+    with zipfile.ZipFile(out, "w", zipfile.ZIP_DEFLATED) as archive:
+        for name, data in files.items():
+            archive.writestr(name, data)
+    return out.getvalue()
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(prog="python -m benchmarks.grading", description=__doc__)
+    parser.add_argument("--students", type=int, default=STUDENTS, help="default %(default)s")
+    parser.add_argument("--sheet", default=SHEET, help="default %(default)s")
+    parser.add_argument("--keep", type=Path, metavar="DIR", help="leave all files there")
+    options = parser.parse_args()
+    with tempfile.TemporaryDirectory(prefix="redislab-class-") as scratch:
+        folder = options.keep or Path(scratch)
+        folder.mkdir(parents=True, exist_ok=True)
+        if any(folder.iterdir()):
+            parser.error(f"{folder} is not empty")
+        outcome = run(folder, options.students, entry(options.sheet).name)
+    print(outcome.output, *outcome.mismatches, sep="\n")
+    print(
+        f"{options.students} students graded in {outcome.seconds:.1f} s;"
+        f" {len(outcome.mismatches)} grades differ from the plan"
+    )
+    return 1 if outcome.mismatches else 0
+
+
+if __name__ == "__main__":
+    raise SystemExit(main())
