@@ -138,6 +138,7 @@ class _Sorter:
         self.pile = Pile()
         self.uploads: list[_Upload] = []
         self.other_sheets: set[str] = set()
+        self.unverified: set[str] = set()
         self.with_sheets: set[str] = set()  # the accounts that uploaded a readable sheet
         self.seeds: dict[str, dict[str, Student]] = {}
 
@@ -193,6 +194,11 @@ class _Sorter:
             self._choose_edition(sheet, uploads)
             for student, own in self._by_student(uploads).items():
                 self._add_tasks(student, self._from_one_account(student, own))
+        if self.unverified:
+            self.pile.warnings.append(
+                "These students were matched only by the ID on their sheet, because the uploader"
+                f" could not be checked against a class list: {', '.join(sorted(self.unverified))}."
+            )
         self.pile.strays = dict(sorted(self.pile.strays.items()))
         self.pile.unmatched.sort()
         return self.pile
@@ -334,11 +340,7 @@ class _Sorter:
             if upload.file.solutions:
                 self._flag(student, upload, f"{name} is the instructor's edition, with solutions")
             if upload.sender.account and upload.sender.evidence is Evidence.NONE:
-                text = (
-                    f"matched by the ID on the sheet only, because the class list does not say"
-                    f" which student {upload.sender.label} is"
-                )
-                self._flag(student, upload, text)
+                self.unverified.add(student.id)
 
     def _report_foreign(self, student: Student, upload: _Upload) -> str:
         """Describe a sheet that was not made for its sender, and flag it for its owner."""

@@ -8,13 +8,13 @@ from dataclasses import replace
 
 from redislab.sheets.catalog import entry
 from redislab.sheets.classlist import Student
+from redislab.sheets.grading import NEEDS_REVIEW
 from redislab.sheets.overrides import Overrides
 from redislab.sheets.records import Flag, Grade, Pile, Task
 from redislab.sheets.seeds import plain_id
 
 VERSION_RULE = "All versions of a sheet are graded, and the one with the most points counts."
 NOTHING = "nothing was handed in"
-NEEDS_REVIEW = "Needs review by the instructor"
 
 
 def settle(

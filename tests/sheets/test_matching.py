@@ -2,9 +2,11 @@
 
 import itertools
 import unicodedata
+from dataclasses import replace
 
 import pytest
 
+from redislab.sheets.catalog import SHEETS
 from redislab.sheets.classlist import Student
 from redislab.sheets.matching import VERSIONS_MAX, sort_out
 from redislab.sheets.uploaders import Directory, Evidence
@@ -111,8 +113,10 @@ def test_namesakes_are_told_apart_or_held(tmp_path, sheets, expected):
         for upload, owners in enumerate(sheets, 1)
         for owner in owners
     }
-    _, grades = settled(write(tmp_path, files), [Student("1", "Wei Li"), Student("2", "Li, Wei")])
+    students = [Student("1", "Wei Li"), Student("2", "Li, Wei")]
+    pile, grades = settled(write(tmp_path, files), students)
     assert gradebook(grades) == expected
+    assert ("only by the ID on their sheet" in "".join(pile.warnings)) == bool(pile.tasks)
 
 
 def test_a_stranger_with_a_students_name_adds_nothing(tmp_path):
@@ -199,3 +203,15 @@ def test_an_unknown_edition_is_graded_only_if_the_instructor_names_one(tmp_path)
     pile = sort_out(tmp_path, KEY, [ADA], edition=1)
     assert [task.work.edition for task in pile.tasks] == [1]
     assert "names edition 9" in pile.flags[0].text
+
+
+def test_mixed_editions_are_reported_unless_the_instructor_names_one(tmp_path, monkeypatch):
+    monkeypatch.setitem(SHEETS, "5", replace(SHEETS["5"], editions=SHEETS["5"].editions[:1] * 2))
+    editions = {"4711": 2, "4712": 1, "4713": 2}
+    write(tmp_path, {f"{each}.ipynb": notebook(each, edition=n) for each, n in editions.items()})
+    pile = sort_out(tmp_path, KEY, CLASS)
+    assert [task.work.edition for task in pile.tasks] == [2, 1, 2]
+    assert "1 of edition 1, 2 of edition 2" in pile.warnings[0]
+    assert [flag.student for flag in pile.flags] == [JO]
+    pile = sort_out(tmp_path, KEY, CLASS, edition=2)
+    assert ({task.work.edition for task in pile.tasks}, pile.warnings) == ({2}, [])

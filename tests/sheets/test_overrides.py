@@ -5,10 +5,11 @@ from dataclasses import replace
 import pytest
 
 from redislab.sheets.classlist import Student
+from redislab.sheets.grading import NEEDS_REVIEW
 from redislab.sheets.matching import sort_out
 from redislab.sheets.overrides import COLUMNS, Overrides, OverridesError
 from redislab.sheets.records import Grade, Mark
-from redislab.sheets.results import NEEDS_REVIEW, settle
+from redislab.sheets.results import settle
 from tests.sheets.classes import KEY
 from tests.sheets.handins import gradebook, moodle, notebook, settled, write
 
