@@ -152,7 +152,7 @@ def test_overrides_reach_the_table_and_feedback_and_notebooks_cannot_read_secret
     )
     assert code == 0, said
     _, _, bo, cy = (folder / "g.csv").read_text(encoding="utf-8-sig").splitlines()
-    assert bo.count("PermissionError") == len(secrets)
+    assert [path for path in secrets if f"may not open {path}" not in bo] == []
     assert bo.startswith("43;Bo;5;1,5;")
     assert cy.startswith("44;Cy;5;7;")
     for row, student, reason in ((bo, 43, "Right idea"), (cy, 44, "Oral exam")):
