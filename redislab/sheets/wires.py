@@ -48,6 +48,9 @@ FAILURE_SECONDS = 0.05
 _CLIENT_COST = 10
 _BYTES_PER_REQUEST = 2000
 
+# So does an EnoughError of the trial's, since only a bare `except:` asks again after one.
+_IGNORED_STOP_COST = 30
+
 # What a trial's function raises when a student calls it with the wrong arguments.
 _CALLER_ERRORS = (TypeError, ValueError, LookupError, AttributeError)
 
@@ -152,6 +155,7 @@ class Host:
         except redis.RedisError as error:
             return {"error": f"redis.{type(error).__name__}", "args": [str(error)]}
         except (EnoughError, StopIteration, *_CALLER_ERRORS) as error:
+            self._requests += _IGNORED_STOP_COST * isinstance(error, EnoughError)
             text = re.sub(r"^\S+<locals>\.", "", str(error))
             return {"error": type(error).__name__, "args": [text]}
         except Exception as failure:
