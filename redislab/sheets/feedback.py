@@ -20,7 +20,8 @@ body { font: 1rem/1.5 system-ui, sans-serif; max-width: 46rem; margin: 2rem auto
   background: var(--page); color: var(--text); overflow-wrap: break-word }
 h1 { font-size: 1.6rem; line-height: 1.2 } h2 { font-size: 1.15rem; margin: 0 }
 h3 { font-size: .9rem; margin: 1rem 0 .25rem }
-section { border-top: 1px solid var(--line); padding: 1rem 0 .5rem }
+section { border-top: 1px solid var(--line); padding: 1rem 0 }
+section > :last-child { margin-bottom: 0 }
 header { display: flex; flex-wrap: wrap; gap: 0 1rem; justify-content: space-between;
   align-items: baseline }
 pre { background: var(--code); margin: 0; padding: .6rem .75rem; border-radius: 6px;

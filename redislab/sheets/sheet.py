@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import html
 import logging
 import sys
@@ -156,6 +157,13 @@ class Sheet:
         with _without_stderr():
             return question.judge(self.numbers(name), lambda: self.solved(name), answer)
 
+    def _judge_in_cell(self, name: str, answer: Any) -> Verdict:
+        """Judge an answer, and collect the lab now: a finalizer could warn at any later moment."""
+        with _without_stderr():
+            verdict = self.judge(name, answer)
+            gc.collect()
+        return verdict
+
     def check(self, name: str, answer: Any) -> Note:
         """Say whether an answer has the right form. Where you learn, also say if it is right."""
         question = self.question(name)
@@ -167,13 +175,13 @@ class Sheet:
             return Note(name, "wrong form", f"{str(problem)[0].upper()}{str(problem)[1:]}.")
         if not question.learning or IS_GRADING:
             return Note(name, "noted", "The answer has the right form.")
-        verdict = self.judge(name, answer)
+        verdict = self._judge_in_cell(name, answer)
         return Note(name, "right" if verdict.share == 1 else "wrong", verdict.words)
 
     def grade(self, name: str, answer: Any) -> float:
         """The points for an answer; prints the reason. nbgrader takes them from the cell."""
         if IS_GRADING:
             return 0.0
-        verdict = self.judge(name, answer)
+        verdict = self._judge_in_cell(name, answer)
         print(verdict.words)  # noqa: T201 - the feedback that nbgrader keeps
         return round(verdict.share * self.question(name).points, 2)

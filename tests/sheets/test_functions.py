@@ -1,5 +1,6 @@
 """A student's function behaves the same in a notebook and in the grader's sandbox."""
 
+import gc
 import inspect
 import logging
 import sys
@@ -176,7 +177,12 @@ def test_a_failure_of_the_lab_is_not_blamed_on_the_function():
 
 
 def test_nothing_that_a_trial_warns_logs_or_prints_reaches_stderr(capsys):
+    async def never_awaited():
+        pass
+
     def trial(numbers, answer):
+        cycle = [never_awaited()]  # warns when it is collected
+        cycle.append(cycle)
         warnings.warn("a warning", stacklevel=1)
         logger.error("a log line")
         sys.stderr.write("a print")
@@ -189,6 +195,7 @@ def test_nothing_that_a_trial_warns_logs_or_prints_reaches_stderr(capsys):
     with warnings.catch_warnings(record=True, action="always") as caught:
         assert sheet.check("patience", 5000).state == "right"
         assert sheet.grade("patience", 5000) == sheet.question("patience").points
+        gc.collect()
     logger.error("afterwards")
     logger.removeHandler(handler)
     assert (caught, capsys.readouterr().err) == ([], "afterwards\n")
