@@ -2,6 +2,7 @@
 
 An edition is a list of questions that was handed out once. It is never changed: a sheet of that
 edition can come back to be graded at any time. A new question, or another order, is a new edition.
+The first edition's modules are in this package, and those of edition N in its package `editionN`.
 """
 
 from __future__ import annotations
@@ -52,7 +53,8 @@ class Entry:
                 f"sheet {self.name} has no edition {wanted} in this version of redislab,"
                 f" which knows 1 to {self.edition}: install a newer one"
             )
-        home = import_module(f"redislab.sheets.{self.module}")
+        package = "redislab.sheets" if wanted == 1 else f"redislab.sheets.edition{wanted}"
+        home = import_module(f"{package}.{self.module}")
         found: list[Question] = [getattr(home, name) for name in self.editions[wanted - 1]]
         return tuple(found)
 
@@ -65,49 +67,50 @@ SHEETS = {
             "Measure",
             "measure",
             "measure",
-            (("request", "received", "memory", "clients", "pipeline", "cache"),),
+            (("request", "received", "memory", "clients", "pipeline", "cache"),) * 2,
         ),
         Entry(
             "2",
             "Replicate",
             "replicate",
             "replicate",
-            (("broken", "backlog", "heir", "waiting", "rescue", "basket"),),
+            (("broken", "backlog", "heir", "waiting", "rescue", "basket"),) * 2,
         ),
         Entry(
             "3",
             "Sentinel",
             "sentinel",
             "sentinel",
-            (("died", "partition", "acknowledged", "patience", "survivor", "watcher", "drill"),),
+            (("died", "partition", "acknowledged", "patience", "survivor", "watcher", "drill"),)
+            * 2,
         ),
         Entry(
             "4",
             "Cluster",
             "cluster",
             "cluster",
-            (("served", "together", "deaths", "stranded", "router", "partial"),),
+            (("served", "together", "deaths", "stranded", "router", "partial"),) * 2,
         ),
         Entry(
             "5",
             "Shard",
             "shard",
             "shard",
-            (("remapped", "joined", "owner", "burden", "ejected", "pool"),),
+            (("remapped", "joined", "owner", "burden", "ejected", "pool"),) * 2,
         ),
         Entry(
             "6",
             "Choose",
             "choose",
             "choose",
-            (("cheapest", "backups", "copies", "machine", "smallest", "limit"),),
+            (("cheapest", "backups", "copies", "machine", "smallest", "limit"),) * 2,
         ),
         Entry(
             "final",
             "All chapters",
             "final",
             "final",
-            (("symptom", "lag", "unreachable", "partition", "payments", "durable"),),
+            (("symptom", "lag", "unreachable", "partition", "payments", "durable"),) * 2,
         ),
     )
 }

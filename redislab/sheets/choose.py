@@ -45,7 +45,7 @@ def _cheapest(numbers: Numbers) -> Solved:
     best = min((plans[mode] for mode in plans.fits), key=lambda plan: plan["cost"])
     return Solved(
         answer=best.name,
-        why=f"{best.name} fits, for {best['cost']:,.0f} a month.",
+        why=f"{best.name} is the cheapest mode that fits, at {best['cost']:,.0f} a month.",
     )
 
 
@@ -124,7 +124,7 @@ def _copies(numbers: Numbers) -> Solved:
         why=f"57% of {rate:,} are {0.57 * rate:,.0f} requests a second. Each replica also takes "
         f"all {writes:,} writes, and has the rest for reads.",
         mistakes=(
-            Mistake(-(-reads // (rate - writes)), "Nobody runs a server at its limit."),
+            Mistake(-(-reads // (rate - writes)), "Plan for 57% of the limit, not for all of it."),
             Mistake(-(-reads // (0.57 * rate)), "Each replica also takes every write."),
         ),
     )
@@ -173,7 +173,8 @@ def _machine(numbers: Numbers) -> Solved:
         lab.run_for(numbers["down_after_ms"] / 1000 + 4)
         promoted = any(event.kind == "+promoted-slave" for event in lab.told())
     return Solved(
-        answer="promoted" if promoted else "stuck",
+        answer="promoted" if 2 * there < sentinels else "stuck",
+        also=("promoted" if promoted else "stuck",),  # a split vote delays the promotion
         why=f"{sentinels - there} of {sentinels} Sentinels are left, and it takes "
         f"{sentinels // 2 + 1} to elect a leader, whatever the quorum is.",
         mistakes=(
@@ -203,7 +204,8 @@ def _smallest_numbers(draw: Draw) -> Numbers:
     }
 
 
-def _fits(numbers: Numbers, server_gb: float) -> bool:
+def fits(numbers: Numbers, server_gb: float) -> bool:
+    """Return whether the planner accepts servers of this size for the question `smallest`."""
     plan = choose(
         data_gb=numbers["data_gb"],
         data_year_gb=numbers["data_gb"],
@@ -217,10 +219,10 @@ def _fits(numbers: Numbers, server_gb: float) -> bool:
 
 
 def _smallest(numbers: Numbers) -> Solved:
-    size = next(size for size in range(1, 513) if _fits(numbers, size))
+    size = next(size for size in range(1, 513) if fits(numbers, size))
     return Solved(
         answer=size,
-        why="Every server has all data, with what the keys cost, room for a save, and a reserve of "
+        why="Every server holds all the data, plus key overhead, room for a save, and a reserve of "
         f"a quarter: {size} GB.",
     )
 
@@ -228,9 +230,9 @@ def _smallest(numbers: Numbers) -> Solved:
 def _smallest_trial(numbers: Numbers, answer: float) -> Verdict:
     if not 1 <= answer <= 10_000:
         return Verdict(0.0, "The answer is asked for in GB.")
-    if not _fits(numbers, answer):
+    if not fits(numbers, answer):
         return Verdict(0.0, "That is too little: keys, saves, and the system need memory, too.")
-    if answer > 4 and _fits(numbers, answer * 0.85):
+    if answer > 4 and fits(numbers, answer * 0.85):
         return Verdict(0.5, "That fits, but a smaller one does, too.")
     return Verdict(1.0, "Right. It fits, and a much smaller one does not.")
 
@@ -259,11 +261,11 @@ def _limit(numbers: Numbers) -> Solved:
     plan = choose(writes=writes, lost_writes=most, budget=1_000_000)["sentinel"]
     return Solved(
         answer=plan["max_lag_s"],
-        why=f"{most:,} writes are {most / writes:.1f} s. A master that is cut off goes on for the "
-        "allowed lag and up to two seconds.",
+        why=f"{most:,} writes are {most / writes:.1f} s. A master that is cut off accepts writes "
+        "for the allowed lag and up to two more seconds.",
         mistakes=(
             Mistake(most // writes, "The master notices up to two seconds later."),
-            Mistake(10, "That is the default. Does it keep to the limit?"),
+            Mistake(10, "That is the default, and it would lose too many writes."),
         ),
     )
 

@@ -14,6 +14,7 @@ from redislab.labs.single import SingleLab
 from redislab.server.configuration.file import StartupExit
 from redislab.sheets.configs import directives, in_a_line
 from redislab.sheets.forms import Choice, Number, Program, Text
+from redislab.sheets.programs import as_port
 from redislab.sheets.questions import Mistake, Numbers, Question, Solved, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
 from redislab.sheets.wires import EnoughError, run_program
@@ -53,7 +54,7 @@ def _served(numbers: Numbers) -> Solved:
 
     return Solved(
         answer=port_of(slot),
-        why=f"Only the part in braces is hashed: its CRC16 modulo 16,384 is {slot}.",
+        why=f"Only the hash tag, the part in braces, is hashed: its CRC16 modulo 16,384 is {slot}.",
         mistakes=(Mistake(port_of(whole), "Which part of the key is hashed?"),),
     )
 
@@ -86,7 +87,7 @@ def _together_trial(numbers: Numbers, answer: str) -> Verdict:
     names = answer.split()
     for word in ("basket", "address", "orders"):
         if sum(word in name for name in names) != 1 or len(names) != 3:
-            return Verdict(0.0, f"Three names are asked for, one of them with the word {word}.")
+            return Verdict(0.0, f"Give three names, exactly one of them with the word {word}.")
     if any("N" not in name for name in names):
         return Verdict(0.0, "A name without N is the same for all customers.")
     slots = set()
@@ -175,7 +176,7 @@ def _deaths(numbers: Numbers) -> Solved:
         "are both dead is gone.",
         mistakes=(
             Mistake(
-                "served", "Count the masters that are left, and look for each dead one's heir."
+                "served", "Count the masters that are left. Does each dead one have a replica?"
             ),
             Mistake("gap", "Is there a majority of masters that could agree on anything?"),
             Mistake("no majority", "More than half of all masters are left, and that is enough."),
@@ -224,11 +225,11 @@ def _stranded(numbers: Numbers) -> Solved:
         answer=round(1.25 * timeout * rate),
         seen=written,
         why=f"A master that reaches no majority stops after one to one and a half times "
-        f"cluster-node-timeout, {timeout:g} s, with {rate} writes a second. In the lab it was "
+        f"cluster-node-timeout, {timeout:g} s. At {rate} writes a second, the lab counted "
         f"{written} writes. All of them are lost when it follows the new master.",
         mistakes=(
             Mistake(
-                numbers["cut"] * rate, "The master does not go on for as long as the cut lasts."
+                numbers["cut"] * rate, "The master stops accepting writes before the cut ends."
             ),
             Mistake(0, "It takes the master some time to notice that it is alone."),
             Mistake(timeout, "Those are seconds. The question asks for writes."),
@@ -282,7 +283,8 @@ def _router_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
             sent += 1
             if sent > 20 * len(keys):
                 raise EnoughError("it sends requests again and again")
-            if not isinstance(port, int) or port not in ports:
+            port = as_port(port)
+            if port not in ports:
                 return f"Could not connect to Redis at 127.0.0.1:{port}: Connection refused"
             return lab.cli(str(command), ports[port])
 
@@ -337,7 +339,7 @@ def _partial_trial(numbers: Numbers, answer: str) -> Verdict:
     patience = numbers["patience"]
     told = directives(answer)
     if str(told.get("cluster-enabled", "")).casefold() != "yes":
-        return Verdict(0.0, "Servers with this file are no cluster: cluster-enabled is missing.")
+        return Verdict(0.0, "Cluster mode is not enabled: cluster-enabled is missing.")
     try:
         lab = ClusterLab(replicas=0, seed=numbers["_seed"], config=told)
     except (StartupExit, WorldError, ValueError) as refusal:
@@ -362,10 +364,10 @@ def _partial_trial(numbers: Numbers, answer: str) -> Verdict:
     if "OK" not in reply:
         return Verdict(0.0, f"One server of three died, and another one said: {reply.strip()}")
     if not patience - 1 <= took <= 2 * patience + 1.5:
-        return Verdict(0.5, f"The dead server was found out after {took:.1f} s.")
+        return Verdict(0.5, f"The dead server was detected after {took:.1f} s.")
     if most is None or not 0.97 < int(most[1]) / 1024 / numbers["kilobytes"] < 1.03:
         return Verdict(0.75, f"Its maxmemory is {most[1] if most else 0} bytes.")
-    return Verdict(1.0, f"Right. The dead server was found out after {took:.1f} s.")
+    return Verdict(1.0, f"Right. The dead server was detected after {took:.1f} s.")
 
 
 partial = Question(

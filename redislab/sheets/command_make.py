@@ -117,7 +117,7 @@ def _sheet(chosen: Entry, key: str, student: str, edition: int | None) -> Sheet:
 
 
 def _print_answers(sheet: Sheet) -> None:
-    titles = notebooks.headings(sheet.entry)
+    titles = notebooks.headings(sheet.entry, sheet.edition)
     for name, question in sheet.questions.items():
         solved = sheet.solved(name)
         say(f"{titles.get(name, name)} ({question.points} points)")

@@ -10,7 +10,7 @@ def directives(text: str) -> dict[str, str | tuple[str, ...]]:
     """The lines of a redis.conf or sentinel.conf as a lab takes them."""
     found: dict[str, list[str]] = {}
     for line in text.splitlines():
-        name, _, rest = line.strip().partition(" ")
+        name, _, rest = line.strip().replace("\t", " ", 1).partition(" ")
         if name and not name.startswith("#") and name.casefold() not in _OF_A_PLACE:
             found.setdefault(name.casefold(), []).append(rest.strip())
     return {name: tuple(values) if values[1:] else values[0] for name, values in found.items()}

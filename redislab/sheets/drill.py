@@ -64,7 +64,7 @@ def _stage(numbers: Numbers) -> Drill:
     return Drill(_watch(numbers))
 
 
-def _offsets(watch: HandWatch) -> dict[str, int]:
+def offsets_of(watch: HandWatch) -> dict[str, int]:
     """How much each living server has, as INFO replication says."""
     return {
         each.name: int(each.info.get("slave_repl_offset", 0))
@@ -77,7 +77,7 @@ def _drill(numbers: Numbers) -> Solved:
     watch = _watch(numbers)
     with watch.lab:
         watch.begin()
-        offsets = _offsets(watch)
+        offsets = offsets_of(watch)
     other, heir = sorted(offsets, key=offsets.__getitem__)
     return Solved(
         answer=f"5 look\n9 promote {heir}\n10 point {heir}\n12 follow {other} {heir}\n",
@@ -87,13 +87,26 @@ def _drill(numbers: Numbers) -> Solved:
 
 
 def _drill_trial(numbers: Numbers, answer: str) -> Verdict:
-    steps = re.findall(r"^\s*([\d.,]+)\s*s?[ :]+(\w+) *(\S*) *(\S*)", answer, re.MULTILINE)
-    if not steps or len(steps) > _STEPS_MAX:
-        return Verdict(0.0, "There are no steps in it, such as: 9.0 promote redis-6380")
-    watch = _watch(numbers)
+    return replay(_watch(numbers), numbers["allowed"], answer, wrong_replica=0.5)
+
+
+def replay(watch: HandWatch, allowed: float, answer: str, *, wrong_replica: float) -> Verdict:
+    """Kill the master, carry out a student's steps, and close the lab.
+
+    Args:
+        watch: of a new lab.
+        allowed: the longest acceptable downtime, in seconds.
+        answer: the steps, one per line.
+        wrong_replica: the share of the points if a replica with less data is promoted.
+    """
+    lines = re.sub(r"#.*", "", answer.casefold()).replace("\t", " ")
+    steps = re.findall(r"^\s*([\d.,]+)\s*s?[ :]+(\w+) *(\S*) *(\S*)", lines, re.MULTILINE)
     with watch.lab:
+        if not 0 < len(steps) <= _STEPS_MAX:
+            example = "9.0 promote redis-6380"
+            return Verdict(0.0, f"Expected 1 to {_STEPS_MAX} steps, one per line: {example}")
         fault = watch.begin().fault or 0.0
-        offsets = _offsets(watch)
+        offsets = offsets_of(watch)
         known: dict[str, Callable[..., object]] = {
             "look": watch.look,
             "promote": watch.promote,
@@ -107,7 +120,7 @@ def _drill_trial(numbers: Numbers, answer: str) -> Verdict:
                 watch.think(min(120.0, max(HAND_SECONDS, due - watch.lab.now)))
                 known[what](*filter(None, names))
             except KeyError:
-                return Verdict(0.0, f"Nobody can do this: {what} {' '.join(names)}".rstrip())
+                return Verdict(0.0, f"Unknown step or server: {what} {' '.join(names)}".rstrip())
             except (RuntimeError, TypeError, ValueError, redis.RedisError) as refusal:
                 return Verdict(0.0, f"{what} {' '.join(names)} did not work: {refusal}")
         watch.think(1.5)
@@ -121,12 +134,12 @@ def _drill_trial(numbers: Numbers, answer: str) -> Verdict:
     said = (
         f"Clients could not write for {run.downtime:.1f} s, and {len(run.lost)} writes were lost."
     )
-    if run.downtime > numbers["allowed"]:
-        return Verdict(0.5, f"{said} That took too long.")
     if offsets.get(run.heir, 0) < max(offsets.values()):
-        return Verdict(0.5, f"{said} The other replica had more of the data.")
+        return Verdict(wrong_replica, f"{said} Another replica had more of the data.")
+    if run.downtime > allowed:
+        return Verdict(0.5, f"{said} That took too long.")
     if any(left.get(name) != run.heir for name in offsets if name != run.heir):
-        return Verdict(0.75, f"{said} The other replica does not follow the new master.")
+        return Verdict(0.75, f"{said} Not every replica follows the new master.")
     return Verdict(1.0, f"Right. {said}")
 
 

@@ -66,7 +66,7 @@ def _symptom(numbers: Numbers) -> Solved:
     cause = numbers["_cause"]
     return Solved(
         answer=cause,
-        why="The first word of an error is a code for programs, and the rest says what to do.",
+        why="The first word of an error is a code that names the cause.",
         mistakes=tuple(
             Mistake(each, "Read the first word of the error: it names the cause.")
             for each in _CURES
@@ -112,13 +112,13 @@ def _lag(numbers: Numbers) -> Solved:
         lost = len(writer.missing(heir))
     return Solved(
         answer=lost,
-        why=f"The replica lacks {before:g} s of {rate} writes, and all of them were acknowledged. "
-        "The failover may take as long as it likes: what fails then was never acknowledged.",
+        why=f"The replica lacks {before:g} s at {rate} writes a second, all acknowledged. "
+        "The length of the failover doesn't matter: writes during it are never acknowledged.",
         mistakes=(
-            Mistake(downtime * rate, "Those writes fail, and the client knows of them."),
+            Mistake(downtime * rate, "Those writes fail, so they are never acknowledged."),
             Mistake(
                 (before + downtime) * rate,
-                "The writes of the second part fail, and the client knows of them.",
+                "Writes after the crash fail, so they are never acknowledged.",
             ),
             Mistake(0, "The master acknowledges a write before the replica has it."),
         ),
@@ -159,12 +159,12 @@ def _unreachable(numbers: Numbers) -> Solved:
     found = sum(owners[key_slot(f"{prefix}:{n}".encode())] in gone for n in range(0, keys, 5)) * 5
     return Solved(
         answer=found,
-        why=f"Slots are divided evenly, and keys over the slots: {dead} of {masters} parts.",
+        why=f"Slots are divided evenly, and so are keys: {dead}/{masters} of them are gone.",
         mistakes=(
             Mistake(keys - found, "Those are the keys that are left."),
             Mistake(
                 keys,
-                "With cluster-require-full-coverage no, the other masters go on with their keys.",
+                "With cluster-require-full-coverage no, the other masters keep serving.",
             ),
         ),
     )
@@ -203,8 +203,8 @@ def payments(client, numbers):
             except redis.RedisError:
                 time.sleep(0.5)
 """,
-        why="After a timeout nobody knows whether the server has done it. So a write that is tried "
-        "again must do no harm when it is done twice: a set, a hash, or a key of its own.",
+        why="After a timeout, the client can't know whether the write was applied. So a write that "
+        "is retried must be idempotent, such as adding to a set or a hash.",
     )
 
 
@@ -227,7 +227,7 @@ def _payments_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict
         except RuntimeError as failure:
             return Verdict(0.0, f"The program failed: {failure}")
         lab.heal()
-        there = _members(lab.client(server, decode_responses=True), "paid")
+        there = members_of(lab.client(server, decode_responses=True), "paid")
     if sorted(set(there)) != sorted(wanted):
         return Verdict(0.0, f"{len(set(there) & set(wanted))} of {len(wanted)} payments are there.")
     if len(there) > len(wanted):
@@ -235,7 +235,7 @@ def _payments_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict
     return Verdict(1.0, "Right. Every payment was made, and none of them twice.")
 
 
-def _members(client: redis.Redis, key: str) -> list[str]:
+def members_of(client: redis.Redis, key: str) -> list[str]:
     """What a key holds, whatever its type; with keys below it, their names."""
     reader: Any = client
     how: Mapping[str, Callable[[], Any]] = {
@@ -273,8 +273,8 @@ requirepass {numbers["password"]}
 appendonly yes
 appendfsync always
 """,
-        why="With everysec, a power failure takes the last second. Only always has a write on the "
-        "disk before the server acknowledges it.",
+        why="With appendfsync everysec, a power failure loses the last second. Only always syncs a "
+        "write to disk before the server acknowledges it.",
     )
 
 
@@ -289,7 +289,7 @@ def _durable_trial(numbers: Numbers, answer: str) -> Verdict:
         return Verdict(0.0, f"Redis does not start with this file: {in_a_line(refusal)}")
     with lab:
         if "NOAUTH" not in lab.cli("PING"):
-            return Verdict(0.0, "Everybody can write to it: it asks for no password.")
+            return Verdict(0.0, "The server does not require a password.")
         client = lab.client(password=numbers["password"])
         written = 0
         for orders in _BEFORE_FAILURES:

@@ -12,8 +12,11 @@ import textwrap
 from abc import ABC, abstractmethod
 from collections.abc import Callable
 from dataclasses import dataclass
+from decimal import Decimal
 from numbers import Real
 from typing import Any
+
+from redislab.sheets.quantities import parse_quantity
 
 TEXT_MAX = 100_000
 """The longest text that is taken, in characters."""
@@ -52,35 +55,52 @@ class Number(Form):
         unit: "s", "writes" ...
         within: how far off a right answer may be, in the unit.
         share: how far off it may be as a share of the right answer; the greater one counts.
-        whole: whether only whole numbers make sense.
+        whole: whether the right answer is a whole number.
+        rounds: whether a fraction is accepted even so, although there is no tolerance.
     """
 
     unit: str
     within: float = 0.0
     share: float = 0.0
     whole: bool = False
+    rounds: bool = False
 
     @property
     def wanted(self) -> str:
         """What is asked for, in words."""
-        return f"a {'whole ' if self.whole else ''}number ({self.unit})"
+        return f"a {'whole ' if self._is_exact else ''}number ({self.unit})"
+
+    @property
+    def _is_exact(self) -> bool:
+        return self.whole and not (self.within or self.share or self.rounds)
 
     def read(self, answer: Any) -> float:
         """The number."""
+        if isinstance(answer, bytes):  # as redis-py returns it
+            answer = answer.decode("utf-8", "replace")
         if isinstance(answer, str):
-            answer = _number_in(answer, self.unit, whole=self.whole)
+            try:
+                answer = parse_quantity(answer[:200], self.unit, whole=self.whole)
+            except ValueError as problem:
+                raise FormError(str(problem)) from None
         if isinstance(answer, tuple | list):
             if len(answer) == 2 and all(type(each) is int for each in answer):
                 whole, part = answer
-                raise FormError(f"{whole},{part} is two numbers to Python: write {whole}.{part}")
-            raise FormError(f"one number is asked for, not {len(answer)}")
-        if isinstance(answer, bool) or not isinstance(answer, Real):
-            raise FormError(f"{self.wanted} is asked for, not {_kind(answer)}")
-        number = float(answer)
+                raise FormError(
+                    f"Python reads {whole},{part} as two numbers: write {whole}.{part}, or leave"
+                    " out the comma"
+                )
+            raise FormError(f"expected one number, not a list of {len(answer)}")
+        if isinstance(answer, bool) or not isinstance(answer, Real | Decimal):
+            raise FormError(f"expected {self.wanted}, not {_kind(answer)}")
+        try:
+            number = float(answer)
+        except (OverflowError, ValueError):
+            raise FormError("this number is too large") from None
         if not math.isfinite(number):
-            raise FormError(f"{number} is no answer")
-        if self.whole and not number.is_integer():
-            raise FormError(f"a whole number is asked for, and {number:g} is none")
+            raise FormError(f"{number} is not a finite number")
+        if self._is_exact and not number.is_integer():
+            raise FormError(f"expected a whole number, not {number:g}")
         return number
 
     def matches(self, answer: float, truth: float) -> bool:
@@ -91,7 +111,9 @@ class Number(Form):
     def show(self, answer: Any) -> str:
         """The number with its unit."""
         number = float(answer)
-        digits = f"{number:,.0f}" if self.whole or abs(number) >= 1000 else f"{number:,.4g}"
+        if self.unit == "port":
+            return f"port {number:g}"
+        digits = f"{number:,.0f}" if abs(number) >= 1000 else f"{number:,.4g}"
         return f"{digits} {self.unit}"
 
 
@@ -124,12 +146,14 @@ class Choice(Form):
     def read(self, answer: Any) -> str:
         """The name of the option."""
         if not isinstance(answer, str):
-            raise FormError(f"{self.wanted} is asked for, not {_kind(answer)}")
+            raise FormError(f"expected {self.wanted}, not {_kind(answer)}")
         word = answer.strip().strip("()[].:*'\"` ").casefold()
         for letter, name in self.letters.items():
-            if word in {letter, name.casefold(), self.options[name].strip(".").casefold()}:
+            statement = self.options[name].strip(".").casefold()
+            labeled = rf"(?:(?:option|answer):? +)?{letter}(?:[\W_]+{re.escape(statement)})?"
+            if word in {name.casefold(), statement} or re.fullmatch(labeled, word):
                 return name
-        raise FormError(f"{self.wanted} is asked for, and {answer[:40]!r} is none")
+        raise FormError(f"expected {self.wanted}, not {answer[:40]!r}")
 
     def show(self, answer: Any) -> str:
         """The letter and the statement."""
@@ -159,12 +183,12 @@ class Text(Form):
         if isinstance(answer, bytes):
             answer = answer.decode("utf-8", "replace")
         if not isinstance(answer, str):
-            raise FormError(f"{self.wanted} is asked for, not {_kind(answer)}")
+            raise FormError(f"expected {self.wanted}, not {_kind(answer)}")
         if len(answer) > TEXT_MAX:
             raise FormError(f"{len(answer):,} characters are too many for {self.what}")
         text = textwrap.dedent(answer.replace("\r\n", "\n").replace("\u00a0", " ")).strip("\n")
         if not any(line and not line.startswith("#") for line in map(str.strip, text.split("\n"))):
-            raise FormError("there is nothing in it but comments and empty lines")
+            raise FormError("it has only comments and empty lines")
         return text + "\n"
 
 
@@ -186,8 +210,8 @@ class Name(Form):
     def read(self, answer: Any) -> str:
         """The name in lower case."""
         if not isinstance(answer, str) or not answer.strip():
-            raise FormError(f"{self.wanted} is asked for, not {_kind(answer)}")
-        return " ".join(answer.casefold().split())
+            raise FormError(f"expected {self.wanted}, not {_kind(answer)}")
+        return " ".join(answer.casefold().split()).strip(".*'\"` ")
 
 
 @dataclass(frozen=True)
@@ -203,10 +227,12 @@ class Data(Form):
         """The bytes. Text counts as its UTF-8."""
         if isinstance(answer, str):
             answer = answer.encode("utf-8", "surrogateescape")
+        if isinstance(answer, bytearray):
+            answer = bytes(answer)
         if not isinstance(answer, bytes):
-            raise FormError(f"bytes are asked for, not {_kind(answer)}")
+            raise FormError(f"expected bytes, not {_kind(answer)}")
         if not 0 < len(answer) <= TEXT_MAX:
-            raise FormError(f"{len(answer):,} bytes are no request")
+            raise FormError(f"expected 1 to {TEXT_MAX:,} bytes, not {len(answer):,}")
         return answer
 
     def show(self, answer: Any) -> str:
@@ -232,13 +258,13 @@ class Program(Form):
     def read(self, answer: Any) -> Callable[..., Any]:
         """The function."""
         if not callable(answer):
-            raise FormError(f"{self.wanted} is asked for, not {_kind(answer)}")
+            raise FormError(f"expected {self.wanted}, not {_kind(answer)}")
         told: Callable[..., Any] = answer
         return told
 
     def show(self, answer: Any) -> str:
-        """Its name."""
-        return getattr(answer, "__name__", "a function")
+        """The source code of a solution, or the name of a function."""
+        return answer if isinstance(answer, str) else getattr(answer, "__name__", "a function")
 
 
 def _kind(answer: Any) -> str:
@@ -247,22 +273,3 @@ def _kind(answer: Any) -> str:
         return "a function"
     kinds = {str: "text", dict: "a dictionary", list: "a list", bool: "True or False"}
     return kinds.get(type(answer), f"a {type(answer).__name__}")
-
-
-def _number_in(text: str, unit: str, *, whole: bool) -> float:
-    """The number in a text such as "7,3 s" or "1,250 writes"."""
-    found = re.fullmatch(r"\s*([-+]?[\d.,_' \u00a0]*\d)\s*([^\d]*)", text)
-    if found is None:
-        raise FormError(f"{text[:40]!r} is not a number")
-    digits, said = re.sub(r"[_' \u00a0]", "", found[1]), found[2].strip()
-    if said and said.casefold() != unit.casefold():
-        raise FormError(f"the answer is asked for in {unit}, not in {said[:20]}")
-    if not whole and re.fullmatch(r"[-+]?[1-9]\d{0,2},\d{3}", digits):
-        point, none = digits.replace(",", "."), digits.replace(",", "")
-        raise FormError(f"{digits} can be read in two ways: write {point} or {none}")
-    if re.fullmatch(r"[-+]?\d{1,3}(,\d{3})+(\.\d+)?", digits):
-        digits = digits.replace(",", "")
-    try:
-        return float(digits.replace(",", "."))
-    except ValueError:
-        raise FormError(f"{text[:40]!r} is not a number") from None

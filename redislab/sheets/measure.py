@@ -26,7 +26,7 @@ def _request_numbers(draw: Draw) -> Numbers:
 def _request(numbers: Numbers) -> Solved:
     return Solved(
         answer=encoded((b"SET", numbers["key"].encode(), numbers["city"].encode())),
-        why="A request is an array of strings: *3 for three, then each with its length before it. "
+        why="A request is an array of strings: *3 for three of them, then each after its length. "
         "Every line ends with CRLF.",
     )
 
@@ -42,7 +42,9 @@ def _request_trial(numbers: Numbers, answer: bytes) -> Verdict:
     if b"\r\n" not in answer and b"\n" in answer:
         return Verdict(0.0, "Every line ends with CRLF, \\r\\n, and not with \\n alone.")
     if not reply:
-        return Verdict(0.0, "The server waits for more. Is a length too large, or CRLF missing?")
+        return Verdict(
+            0.0, "The server waits for more bytes. Is a length too large, or CRLF missing?"
+        )
     return Verdict(0.0, f"The server replied {reply[:60]!r}, but the key has another value.")
 
 
@@ -137,7 +139,7 @@ def _memory(numbers: Numbers) -> Solved:
     each = (begun - empty) / numbers["first"]
     return Solved(
         answer=round(full / 1000),
-        why=f"A key takes {each:.0f} bytes with all that belongs to it. Add that for every key to "
+        why=f"A key takes {each:.0f} bytes, overhead included. Add that for every key to "
         "what the empty server uses.",
         mistakes=(
             Mistake(
@@ -182,12 +184,12 @@ def _clients(numbers: Numbers) -> Solved:
     rate, latency = round(found.throughput, 1), round(found.mean_ms, 4)
     return Solved(
         answer=count,
-        why="Requests that are under way = throughput times response time (Little's law), and each "
-        "client has one under way.",
+        why="Requests in flight = throughput times latency (Little's law), and each "
+        "client has one in flight.",
         mistakes=(
             Mistake(
                 count * 1000,
-                "The response time is in milliseconds. Throughput is per second.",
+                "The latency is in milliseconds, but the throughput is per second.",
             ),
             Mistake(rate / 1000, "That leaves out how long a request takes."),
         ),
@@ -236,7 +238,7 @@ def _pipeline(numbers: Numbers) -> Solved:
         answer=took,
         why=f"{commands} commands in batches of {batch} are {trips} round trips of {2 * way:g} ms.",
         mistakes=(
-            Mistake(took / 2, "A round trip is there and back: twice the way."),
+            Mistake(took / 2, "A round trip takes twice the one-way delay."),
             Mistake(
                 commands * 2 * way / 1000,
                 "That is without a pipeline. A batch takes one round trip.",
@@ -287,7 +289,7 @@ def _cache_trial(numbers: Numbers, answer: str) -> Verdict:
     with lab:
         stranger = lab.cli("GET page:1")
         if "NOAUTH" not in stranger:
-            return Verdict(0.0, "Everybody can read it: it asks for no password.")
+            return Verdict(0.0, "The server does not require a password.")
         client = lab.client(password=numbers["password"])
         pages = most // 40_000 * 2
         try:

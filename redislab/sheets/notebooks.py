@@ -8,6 +8,9 @@ Comments in its text, which a notebook does not show, say what belongs to that s
 To make another student's sheet is to put other values between such comments. Which question they
 belong to, the next cell with an answer says. Solutions and what only graders run stand between the
 markers of nbgrader, so nbgrader can use the source, too.
+
+A cell tagged `screen-only` is left out of the printed sheet, and one tagged `paper-only` is left
+out of the notebook. The sources of earlier editions are in the folders `edition-N`.
 """
 
 from __future__ import annotations
@@ -56,10 +59,16 @@ def _read(path: Path) -> str:
     return path.read_text(encoding="utf-8")
 
 
-def source(entry: Entry) -> Notebook:
-    """The notebook that all forms of a sheet come from."""
-    notebook: Notebook = json.loads(_read(folder() / f"{entry.file}.ipynb"))
+def source(entry: Entry, edition: int | None = None) -> Notebook:
+    """The notebook that all forms of a sheet come from; without an edition, the newest one."""
+    home = folder() if edition in {None, entry.edition} else folder() / f"edition-{edition}"
+    notebook: Notebook = json.loads(_read(home / f"{entry.file}.ipynb"))
     return notebook
+
+
+def has_tag(cell: Cell, tag: str) -> bool:
+    """Return whether a cell has a tag."""
+    return tag in cell.get("metadata", {}).get("tags", [])
 
 
 def text_of(cell: Cell) -> str:
@@ -79,11 +88,11 @@ def question_of(cell: Cell) -> str:
     return str(about["grade_id"]) if about.get("solution") else ""
 
 
-def headings(entry: Entry) -> dict[str, str]:
+def headings(entry: Entry, edition: int | None = None) -> dict[str, str]:
     """The heading of each question of a sheet, as its notebook has it."""
     found: dict[str, str] = {}
     last = ""
-    for cell in source(entry)["cells"]:
+    for cell in source(entry, edition)["cells"]:
         if cell["cell_type"] == "markdown":
             told = re.search(r"^## (.+)$", text_of(cell), re.MULTILINE)
             last = told[1] if told else last
@@ -113,7 +122,15 @@ def _with_values(text: str, sheet: Sheet, question: str) -> str:
 
 def for_student(entry: Entry, sheet: Sheet) -> Notebook:
     """A student's notebook: their numbers, no solutions."""
-    made = _personal(entry, sheet)
+    return _without_solutions(_personal(entry, sheet))
+
+
+def for_paper(entry: Entry, sheet: Sheet) -> Notebook:
+    """A student's sheet for print: nothing in it needs a computer to run it."""
+    return _without_solutions(_personal(entry, sheet, omit="screen-only"))
+
+
+def _without_solutions(made: Notebook) -> Notebook:
     for cell in made["cells"]:
         text = text_of(cell)
         if cell["cell_type"] == "code":
@@ -172,6 +189,8 @@ def _example(entry: Entry) -> str:
     points, minutes = (sum(getattr(each, of) for each in questions) for of in ("points", "minutes"))
     asked, code = "", ""
     for cell in source(entry)["cells"]:
+        if has_tag(cell, "paper-only") or has_tag(cell, "screen-only"):
+            continue
         if question_of(cell) == first:
             code = _MARKS.sub("", text_of(cell)).partition("\n")[2]
             break
@@ -191,11 +210,13 @@ def _close(text: str) -> str:
     return re.sub(r"\n{3,}", "\n\n", text.strip())
 
 
-def _personal(entry: Entry, sheet: Sheet) -> Notebook:
+def _personal(entry: Entry, sheet: Sheet, omit: str = "paper-only") -> Notebook:
     """The source with one student's numbers, name and seed, and without its comments."""
-    made = filled(source(entry), sheet)
+    original = source(entry, sheet.edition)
+    original["cells"] = [cell for cell in original["cells"] if not has_tag(cell, omit)]
+    made = filled(original, sheet)
     for cell in made["cells"]:
-        if "parameters" in cell["metadata"].get("tags", []):
+        if has_tag(cell, "parameters"):
             text = text_of(cell)
             for name, value in (("student", sheet.student), ("seed", sheet.seed)):
                 sample = f"{name} = {json.dumps(SAMPLE)}"

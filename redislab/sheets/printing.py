@@ -10,7 +10,8 @@ from pathlib import Path
 from typing import Any
 
 from redislab.sheets.catalog import Entry
-from redislab.sheets.notebooks import Notebook, question_of, text_of
+from redislab.sheets.forms import Program, Text
+from redislab.sheets.notebooks import Notebook, for_paper, has_tag, question_of, text_of
 from redislab.sheets.sheet import Sheet
 
 _BROWSERS = ("chromium", "chromium-browser", "google-chrome", "google-chrome-stable", "chrome")
@@ -22,10 +23,14 @@ code, pre { font: .85em/1.4 "JetBrains Mono", Consolas, monospace }
 pre { border: 1px solid #bbb; padding: .4rem .6rem; white-space: pre-wrap; overflow-wrap: anywhere }
 pre, li, blockquote { break-inside: avoid }
 .who { display: flex; justify-content: space-between; border-bottom: 1px solid; margin: 0 0 1rem }
+.name { display: flex; gap: .5rem; margin: 1.6rem 0 }
+.name span { flex: 1; border-bottom: 1px solid }
+.answer { break-inside: avoid; break-before: avoid }
 .space { border-bottom: 1px solid #999; height: 2.1rem }
 blockquote { border-left: 3px solid #999; margin-left: 0; padding-left: .8rem }
 @media screen { body { padding: 1rem } }
 """
+_SPACE = '<div class="space"></div>'
 _LINES = 3
 """How many lines there are to write an answer on, for questions that want no code."""
 
@@ -48,24 +53,27 @@ def page(entry: Entry, sheet: Sheet, notebook: Notebook) -> str:
         ) from None
     render: Any = mistune.html
     is_for_students = "edition_for" not in notebook["metadata"]["redislab"]
+    if is_for_students and sheet.edition > 1:  # the first edition has no text of its own for paper
+        notebook = for_paper(entry, sheet)
     who = html.escape(sheet.student)
     parts = [
         '<!doctype html><html lang="en"><meta charset="utf-8">',
         f"<title>{entry.label}, {who}</title><style>{_STYLE}</style>",
         f'<p class="who"><span>{entry.label}: {entry.title}</span><span>{who}</span></p>',
     ]
+    if is_for_students:
+        parts.append('<p class="name">Name:<span></span></p>')
     for cell in notebook["cells"]:
         text = text_of(cell)
-        if cell["cell_type"] == "markdown":
+        if cell["cell_type"] == "markdown" and not has_tag(cell, "screen-only"):
             parts.append(str(render(text)))
         elif name := question_of(cell):
-            wants_code = "\n" in text.strip()
-            if wants_code or not is_for_students:
+            form = sheet.question(name).form
+            if isinstance(form, Program) or not is_for_students:
                 parts.append(f"<pre>{html.escape(text)}</pre>")
             if is_for_students:
-                lines = _LINES * 3 if wants_code else _LINES
-                parts.append('<div class="space"></div>' * lines)
-            assert name in sheet.questions, "it is of this sheet"
+                lines = _LINES * 4 if isinstance(form, Program | Text) else _LINES
+                parts.append(f'<div class="answer">{_SPACE * lines}</div>')
     return "\n".join(parts) + "\n"
 
 

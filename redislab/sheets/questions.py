@@ -9,8 +9,8 @@ A question is plain data and up to three plain functions:
 The words of a question stand in the sheet's notebook, where an instructor can change them.
 
 **A question never changes once it was handed out**, because sheets that bear its numbers are still
-to be graded. A better one gets a name of its own and comes into a new edition of its sheet
-(`catalog.py`).
+to be graded. A better one goes into a new edition of its sheet (`catalog.py`). Only two
+things may be corrected in place: the wording of feedback, and a right answer that got no credit.
 """
 
 from __future__ import annotations
@@ -48,7 +48,8 @@ class Solved:
         mistakes: common wrong answers.
         shown: what the text of the question shows of the run, by name.
         seen: what the run gave, where a rule allows more than one outcome and the answer is in the
-            middle of them. It counts as right, too.
+            middle of them. It must be within the question's tolerance.
+        also: other answers that count as right.
     """
 
     answer: Any = None
@@ -56,6 +57,7 @@ class Solved:
     mistakes: tuple[Mistake, ...] = ()
     shown: Numbers = field(default_factory=dict)
     seen: Any = None
+    also: tuple[Any, ...] = ()
 
 
 @dataclass(frozen=True)
@@ -118,7 +120,7 @@ class Question:
 
 def compare(form: Form, answer: Any, solved: Solved) -> Verdict:
     """Hold an answer against the right one and against the common mistakes."""
-    if matches(form, answer, solved.answer):
+    if any(matches(form, answer, right) for right in (solved.answer, *solved.also)):
         return Verdict(1.0, f"Right. {solved.why}")
     for mistake in solved.mistakes:
         if matches(form, answer, mistake.answer):
@@ -128,7 +130,7 @@ def compare(form: Form, answer: Any, solved: Solved) -> Verdict:
         if matches(form, answer / factor, solved.answer):
             asked = "seconds" if form.unit == "s" else "milliseconds"
             return Verdict(0.0, f"That is right in {other}. The question asks for {asked}.")
-    return Verdict(0.0, "This is not it.")
+    return Verdict(0.0, "That is not the right answer.")
 
 
 def matches(form: Form, answer: Any, truth: Any) -> bool:

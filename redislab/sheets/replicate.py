@@ -52,13 +52,13 @@ def _broken(numbers: Numbers) -> Solved:
         found = outage(lab, seconds, rate, value_bytes=8000)
     return Solved(
         answer=found.verdict,
-        why=f"Nobody notices an outage shorter than repl-timeout, {numbers['timeout']} s. After a "
-        f"longer one the replica lacks {seconds:g} s of {rate:,} bytes, {seconds * rate:,.0f} in "
-        f"all, and the backlog holds {backlog:,}.",
+        why=f"An outage shorter than repl-timeout, {numbers['timeout']} s, goes unnoticed. After a "
+        f"longer one the replica lacks {seconds:g} s times {rate:,} bytes, or "
+        f"{seconds * rate:,.0f}, and the backlog holds {backlog:,}.",
         mistakes=(
             Mistake(
                 "not noticed",
-                "The link was silent for longer than repl-timeout, so both ends gave it up.",
+                "The link was silent for longer than repl-timeout, so both ends closed it.",
             ),
             Mistake(
                 "partial",
@@ -125,7 +125,7 @@ backlog = Question(
     name="backlog",
     points=3,
     minutes=6,
-    form=Number("bytes", whole=True),
+    form=Number("bytes", whole=True, rounds=True),
     numbers=_backlog_numbers,
     solve=_backlog,
     trial=_backlog_trial,
@@ -180,8 +180,8 @@ def _heir(numbers: Numbers) -> Solved:
     worst = min(keys, key=keys.__getitem__)
     return Solved(
         answer=best,
-        why=f"The greatest offset has the most data: {keys[best]} of {order} orders. The link only "
-        "says whether a replica has noticed anything.",
+        why=f"The replica with the highest offset has the most data: {keys[best]} of {order} "
+        "orders. The link status only says whether a replica has noticed the failure.",
         mistakes=(
             Mistake(worst, "This replica has the smallest offset, so it lacks the most orders."),
             Mistake(6379, "The master is dead."),
@@ -224,16 +224,19 @@ def _waiting(numbers: Numbers) -> Solved:
     slowest = sorted(ways)[wanted - 1]
     return Solved(
         answer=round(took, 1),
-        why=f"WAIT {wanted} is over when {wanted} of them have confirmed. The last of these is "
-        f"{slowest:g} ms away, and the message must come back, too.",
+        why=f"WAIT {wanted} returns when that many replicas have confirmed. The last of them is "
+        f"{slowest:g} ms away, and its confirmation takes as long again.",
         mistakes=(
-            Mistake(slowest, "That is one way. The replica must also confirm."),
+            Mistake(slowest, "That is the one-way delay. The confirmation must come back too."),
             *(
-                Mistake(2 * way, f"Which replicas confirm first, and which one is number {wanted}?")
+                Mistake(2 * way, f"Sort the replicas by delay. WAIT returns after number {wanted}.")
                 for way in ways
                 if way != slowest
             ),
-            Mistake(2 * sum(sorted(ways)[:wanted]), "The replicas confirm at the same time."),
+            Mistake(
+                2 * sum(sorted(ways)[:wanted]),
+                "The replicas confirm in parallel, so their delays don't add up.",
+            ),
         ),
     )
 
@@ -331,7 +334,7 @@ def _basket(numbers: Numbers) -> Solved:
         "    master.wait(1, 1000)\n"
         '    show(replica.lrange("basket", 0, -1))\n',
         why=f"The replica has the write {numbers['way']:g} ms later. Wait for it with WAIT, or "
-        "read from the master what must be there.",
+        "read from the master when the data must be current.",
     )
 
 

@@ -60,6 +60,13 @@ class Draw:
         drawn = hashlib.sha256(f"{self._origin}/{self._count}".encode()).digest()
         return low + step * (int.from_bytes(drawn) % ((high - low) // step + 1))
 
+    def spread(self, low: int, doublings: int) -> int:
+        """Draw from `low` up to `low * 2**doublings`, with each doubling equally likely.
+
+        A relative tolerance then covers only a small share of the students.
+        """
+        return (low << self.whole(0, doublings - 1)) * self.whole(1000, 1999) // 1000
+
     def pick(self, things: Sequence[T]) -> T:
         """One of several things."""
         return things[self.whole(0, len(things) - 1)]

@@ -20,6 +20,7 @@ from redislab.server.configuration.file import StartupExit
 from redislab.sheets.configs import directives, in_a_line
 from redislab.sheets.drill import drill
 from redislab.sheets.forms import Choice, Number, Program, Text
+from redislab.sheets.programs import survivor_trial
 from redislab.sheets.questions import Mistake, Numbers, Question, Solved, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
 from redislab.sheets.wires import EnoughError, run_program
@@ -60,14 +61,14 @@ def _died(numbers: Numbers) -> Solved:
     dead = switched - killed
     return Solved(
         answer=round(dead, 2),
-        why=f"A Sentinel says +sdown when the master has been silent for {down_after:g} s, so the "
+        why=f"A Sentinel logs +sdown when the master has been silent for {down_after:g} s, so the "
         f"master died about that long before the line +sdown. Add the time from +sdown to "
         "+switch-master.",
         mistakes=(
             Mistake(
                 switched - suspected,
                 "That is the time since +sdown. The master had been silent for "
-                "down-after-milliseconds before the Sentinel said so.",
+                "down-after-milliseconds before the Sentinel logged it.",
             ),
             Mistake(
                 down_after,
@@ -150,17 +151,24 @@ def _partition(numbers: Numbers) -> Solved:
     )
     there = sum(name.startswith("sentinel") for name in numbers["side_b"])
     majority = numbers["sentinels"] // 2 + 1
+    if there < numbers["quorum"]:
+        expected = "no quorum"
+    elif there < majority:
+        expected = "no leader"
+    else:
+        expected = "no replica" if there == len(numbers["side_b"]) else "promoted"
     return Solved(
-        answer=answer,
-        why=f"Side B has {there} of {numbers['sentinels']} Sentinels. To agree that the master is "
-        f"down takes {numbers['quorum']}, the quorum. To elect a leader takes "
+        answer=expected,
+        also=(answer,),  # after a split vote, the run ends before a leader is elected
+        why=f"Side B has {there} of {numbers['sentinels']} Sentinels. Agreeing that the master is "
+        f"down takes {numbers['quorum']}, the quorum. Electing a leader takes "
         f"{max(majority, numbers['quorum'])}: a majority of all Sentinels, and at least the "
         "quorum.",
         mistakes=(
             Mistake(
                 "promoted",
                 "Count the Sentinels of side B against the quorum and against the majority of all "
-                "Sentinels, also of those that are out of reach. Then look for a replica.",
+                "Sentinels, including the unreachable ones. Then look for a replica.",
             ),
             Mistake(
                 "no leader",
@@ -169,7 +177,7 @@ def _partition(numbers: Numbers) -> Solved:
             ),
             Mistake(
                 "no quorum",
-                "Agreement takes as many Sentinels as the quorum, and no majority.",
+                "Agreeing that the master is down takes only the quorum, not a majority.",
             ),
         ),
     )
@@ -210,8 +218,9 @@ def _acknowledged(numbers: Numbers) -> Solved:
         writer.stop()
     return Solved(
         answer=len(after),
+        also=((lag + 1) * rate,),
         why=f"The master accepts writes until its replicas have been silent for {lag} s, and it "
-        f"looks once a second: {lag} to {lag + 2} s of {rate} writes each.",
+        f"checks once a second. That is {lag} to {lag + 2} s at {rate} writes a second.",
         mistakes=(
             Mistake(
                 round(rate * cut),
@@ -251,15 +260,15 @@ def _patience(numbers: Numbers) -> Solved:
     low, high = numbers["pause"], numbers["allowed"]
     return Solved(
         answer=round(500 * (low + high - 2)),
-        why=f"The Sentinels must be more patient than the pause, {low:g} s, and the failover, which"
-        f" takes two seconds or so on top, must be over within {high:g} s.",
+        why=f"The timeout must be longer than the outage, {low:g} s. The failover takes about two"
+        f" more seconds, and must be over within {high:g} s.",
     )
 
 
 def _patience_trial(numbers: Numbers, answer: float) -> Verdict:
     pause, allowed = numbers["pause"], numbers["allowed"]
     if not 1 <= answer <= 10_000_000:
-        return Verdict(0.0, f"{answer:g} ms cannot be set, or nobody would wait for it.")
+        return Verdict(0.0, f"{answer:g} ms is not a usable timeout.")
     if answer < 100:
         return Verdict(0.0, "The directive takes milliseconds, not seconds.")
     with SentinelLab(seed=numbers["_seed"], down_after_ms=round(answer), replicas=1) as lab:
@@ -297,7 +306,7 @@ patience = Question(
     name="patience",
     points=4,
     minutes=8,
-    form=Number("ms", whole=True),
+    form=Number("ms", whole=True, rounds=True),
     numbers=_patience_numbers,
     solve=_patience,
     trial=_patience_trial,
@@ -335,11 +344,23 @@ def survivor(orders, ask_sentinel, connect):
                 client = connect(ask_sentinel())
 """,
         why="After an error the program must ask again who the master is, and store the same order "
-        "again. The Sentinels need some seconds, so it must be patient.",
+        "again. The failover takes several seconds, so it must keep trying.",
     )
 
 
 def _survivor_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
+    """Give the better of two trials: the first one fails some correct programs.
+
+    It has a single replica, so `WAIT 1` never succeeds after the failover, and it stops a loop that
+    retries without sleeping.
+    """
+    first = _survivor_with_one_replica(numbers, program)
+    if first.share < 1 and (second := survivor_trial(numbers, program)).share == 1:
+        return second
+    return first
+
+
+def _survivor_with_one_replica(numbers: Numbers, program: Callable[..., object]) -> Verdict:
     with SentinelLab(seed=numbers["_seed"], replicas=1, down_after_ms=2000) as lab:
         finder: Any = lab.sentinel_client(decode_responses=True)
         begun, asked = lab.now, 0
@@ -369,7 +390,7 @@ def _survivor_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict
         try:
             run_program(program, orders(), ask_sentinel, connect, sleep=lab.run_for)
         except RuntimeError as failure:
-            return Verdict(0.0, f"The master died, and the program with it: {failure}")
+            return Verdict(0.0, f"Your function failed: {failure}")
         there = lab.client("redis-2", at=OBSERVER).exists(*wanted)
     if there < count:
         return Verdict(0.25, f"The new master has {there} of {count} orders.")
@@ -408,8 +429,8 @@ sentinel monitor {service} 127.0.0.1 6379 2
 sentinel auth-pass {service} {numbers["password"]}
 sentinel down-after-milliseconds {service} {down_after}
 """,
-        why="The line monitor comes first and names the master. Without auth-pass the Sentinels "
-        "learn of no replicas, so they have nobody to promote.",
+        why="The monitor line comes first and names the master. Without auth-pass the Sentinels "
+        "cannot discover the replicas, so they have none to promote.",
     )
 
 

@@ -40,14 +40,14 @@ def _remapped(numbers: Numbers) -> Solved:
     moved = before.moved(before.add("cache-new"), keys).moved
     return Solved(
         answer=moved,
-        why=f"A key stays only if its hash has the same remainder by {servers} and by "
+        why=f"A key stays only if its hash is the same modulo {servers} and modulo "
         f"{servers + 1}. That is one key in {servers + 1}.",
         mistakes=(
             Mistake(
                 len(keys) / (servers + 1),
-                "So many keys stay. The others have another remainder, and another server.",
+                "That many keys stay. The question asks how many move.",
             ),
-            Mistake(len(keys), "Not all of them: some hashes have the same remainder by both."),
+            Mistake(len(keys), "Not all of them: some hashes give the same remainder both times."),
         ),
     )
 
@@ -69,13 +69,16 @@ def _joined(numbers: Numbers) -> Solved:
     moved = before.moved(before.add("cache-new"), keys).moved
     return Solved(
         answer=moved,
+        also=(len(keys) / (servers + 1),),
         why=f"Keys move to the new server only, and it gets its share: one key in {servers + 1}.",
         mistakes=(
             Mistake(
                 len(keys) * servers / (servers + 1),
-                "That is for the remainder. On a circle, no key moves between the old servers.",
+                "That is the figure for modulo. On a ring, no key moves between the old servers.",
             ),
-            Mistake(len(keys) / 2, "A new server has many points, and takes a little of each."),
+            Mistake(
+                len(keys) / 2, "A new server has many points, and takes a little from every server."
+            ),
         ),
     )
 
@@ -115,9 +118,11 @@ def _owner(numbers: Numbers) -> Solved:
     before = names[names.index(answer) - 1]
     return Solved(
         answer=answer,
+        # The sheet shows three digits, so a key just past a point seems to be on it.
+        also=tuple(name for name, at in numbers["_places"].items() if at == round(place, 3)),
         why=f"A key belongs to the next point clockwise. After {place:.3f} that is {answer}; after "
-        "the last point the circle begins again.",
-        mistakes=(Mistake(before, "That point is behind the key. Keys look ahead, clockwise."),),
+        "the last point the ring wraps around.",
+        mistakes=(Mistake(before, "That is the previous point. A key belongs to the next one."),),
         shown={"place": f"{place:.3f}"},
     )
 
@@ -141,11 +146,11 @@ def _burden(numbers: Numbers) -> Solved:
     return Solved(
         answer=round(rate * after.shares()[heir]),
         why=f"{heir} is the next point after {numbers['dead']} and inherits all of its part, "
-        "beside its own. With one point for each server, nobody shares the burden.",
+        "on top of its own. With one point per server, no other server takes any of it.",
         mistakes=(
             Mistake(rate * shares[heir], f"That is what {heir} had before."),
             Mistake(rate * shares[numbers["dead"]], f"That is only what {heir} inherits."),
-            Mistake(rate / 4, "The parts of the circle are not equal."),
+            Mistake(rate / 4, "The servers' shares of the ring are not equal."),
         ),
     )
 
@@ -193,15 +198,15 @@ def _ejected(numbers: Numbers) -> Solved:
         took = (lab.now - begun) * 1000
     return Solved(
         answer=round(took),
-        why=f"Each request waits for {timeout} ms, and the proxy leaves the server out after "
+        why=f"Each request waits for {timeout} ms, and the proxy ejects the server after "
         f"{limit} failures.",
         mistakes=(
-            Mistake(timeout, "The proxy leaves a server out after server_failure_limit failures."),
+            Mistake(timeout, "The proxy ejects a server only after server_failure_limit failures."),
             Mistake(
                 numbers["retry"],
-                "That is how long the server stays out, once the proxy has done so.",
+                "That is how long an ejected server stays out of the pool.",
             ),
-            Mistake((limit - 1) * timeout, "The last failure also takes its time."),
+            Mistake((limit - 1) * timeout, "The last failure also takes a full timeout."),
         ),
     )
 
@@ -248,51 +253,58 @@ def _pool(numbers: Numbers) -> Solved:
     - 127.0.0.1:6381:1 third
 """,
         why="Without hash_tag the whole key is hashed, braces and all. Without timeout a server "
-        "that hangs never fails, and without auto_eject_hosts nobody takes its keys.",
+        "that hangs never fails, and without auto_eject_hosts its keys never move.",
     )
 
 
-def _spec(text: str, service: str) -> NodeSpec:
-    """The pool of a nutcracker.yml as a proxy of a lab.
+def proxy_spec(text: str, service: str) -> tuple[str, NodeSpec]:
+    """Return a pool of a nutcracker.yml as a lab's proxy: the one named `service`, or the first.
 
     Raises:
         ConfError: nutcracker would refuse the file.
-        ValueError: It has no such pool.
     """
     read_conf(text.encode(), "nutcracker.yml")
     pools = yaml.safe_load(text)
-    if service not in pools:
-        raise ValueError(f"there is no pool {service} in it")
+    found = service if service in pools else next(iter(pools))
     config: dict[str, Any] = {
         name: tuple(map(str, value)) if isinstance(value, list) else _yaml_word(value)
-        for name, value in pools[service].items()
+        for name, value in pools[found].items()
         if name != "listen"
     }
-    return NodeSpec("proxy-mine", config, program="proxy")
+    return str(found), NodeSpec("proxy-mine", config, program="proxy")
 
 
 def _yaml_word(value: Any) -> str:
     return str(value).lower() if isinstance(value, bool) else str(value)
 
 
+def keys_by_user(lab: RingLab, client: redis.Redis) -> dict[str, set[str]]:
+    """Write two keys for each of 30 users through a proxy; return the servers that got them."""
+    for user in range(0, 30 * _STRIDE, _STRIDE):
+        for what in ("name", "cart"):
+            client.set(f"{{user:{user}}}:{what}", "x")
+    homes: dict[str, set[str]] = {}
+    for shard in lab.shards:
+        for key in lab.client(shard, decode_responses=True).scan_iter(count=1000):
+            homes.setdefault(key.partition("}")[0], set()).add(shard.name)
+    return homes
+
+
 def _pool_trial(numbers: Numbers, answer: str) -> Verdict:
     timeout = numbers["timeout"]
     with RingLab(shards=3, seed=numbers["_seed"]) as lab:
         try:
-            lab.place.start(_spec(answer, numbers["service"]))
+            name, spec = proxy_spec(answer, numbers["service"])
+            lab.place.start(spec)
         except (ConfError, WorldError, ValueError, AttributeError, TypeError) as refusal:
             return Verdict(0.0, f"The proxy does not start with this file: {in_a_line(refusal)}")
+        if name != numbers["service"]:
+            return Verdict(0.0, f"The file has no pool named {numbers['service']}.")
         client = lab.place.client("proxy-mine", CLIENT, **CLIENT_OPTIONS)
-        homes: dict[str, set[str]] = {}
         try:
-            for user in range(0, 30 * _STRIDE, _STRIDE):
-                for what in ("name", "cart"):
-                    client.set(f"{{user:{user}}}:{what}", "x")
+            homes = keys_by_user(lab, client)
         except redis.RedisError as failure:
             return Verdict(0.0, f"A write through the proxy failed: {failure}")
-        for shard in lab.shards:
-            for key in lab.client(shard, decode_responses=True).scan_iter(count=1000):
-                homes.setdefault(key.partition("}")[0], set()).add(shard.name)
         if len(set.union(*homes.values())) < 3:
             return Verdict(0.25, "Not all three servers got keys.")
         if any(len(each) > 1 for each in homes.values()):

@@ -7,17 +7,19 @@ and put the new one into a new edition (`redislab/sheets/catalog.py`).
 `python -m tests.sheets.test_kept` writes those that are missing.
 """
 
+import json
+import re
+
 import pytest
 
 from redislab.sheets import Sheet, notebooks
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.forms import Program
 from redislab.sheets.handedin import read
-from tests.sheets.classes import sheet_of
+from tests.sheets.classes import EDITIONS, sheet_of
 from tests.tidy.tree import ROOT
 
 KEPT = ROOT / "tests" / "sheets" / "kept"
-EDITIONS = [(name, n + 1) for name, entry in SHEETS.items() for n in range(entry.edition)]
 
 
 def path_of(name, edition):
@@ -32,15 +34,29 @@ def test_a_kept_sheet_has_its_points(name, edition):
     sheet = Sheet(work.sheet, student=work.student, seed=work.seed, edition=work.edition)
     names = {}
     for cell in work.cells:
-        if "sheet.check" not in cell:
+        if "sheet.check" not in cell and "board" not in cell:
             exec(cell, names)
     shares = {each: sheet.judge(each, names[each]).share for each in sheet.questions}
     assert shares == dict.fromkeys(shares, 1.0)
 
 
+@pytest.mark.turns(3)
+@pytest.mark.parametrize(("name", "edition"), EDITIONS)
+def test_a_kept_sheet_still_shows_the_same_numbers(name, edition):
+    kept = json.loads(path_of(name, edition).read_text(encoding="utf-8"))
+    about = kept["metadata"]["redislab"]
+    sheet = Sheet(name, student=about["student"], seed=about["seed"], edition=edition)
+    assert numbers_in(notebooks.for_student(SHEETS[name], sheet)) == numbers_in(kept)
+
+
+def numbers_in(notebook):
+    texts = [notebooks.text_of(each) for each in notebook["cells"] if each["cell_type"] != "code"]
+    return re.findall(r"\d+", "".join(text for text in texts if text.startswith("## ")))
+
+
 def write(name, edition):
     """Keep a sheet of today, with the right answers written down."""
-    sheet = sheet_of(name, "a student of today")
+    sheet = sheet_of(name, "a student of today", edition)
     made = notebooks.for_student(SHEETS[name], sheet)
     for cell in made["cells"]:
         if question := notebooks.question_of(cell):

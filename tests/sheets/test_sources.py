@@ -1,11 +1,15 @@
 """The notebooks of the sheets, and what is made of them."""
 
 import json
+import re
+from itertools import pairwise
 
 import pytest
+import yaml
 
-from redislab.sheets import Sheet, notebooks
+from redislab.sheets import Sheet, notebooks, printing
 from redislab.sheets.catalog import SHEETS
+from tests.tidy.tree import ROOT
 
 ALL = list(SHEETS.values())
 
@@ -46,3 +50,25 @@ def test_the_instructor_is_told_solutions_mistakes_and_minutes():
     assert "Common wrong answers" in text
     assert "3 points, 6 minutes" in text
     assert "HIDDEN" not in text
+
+
+@pytest.mark.parametrize("entry", ALL, ids=lambda each: each.name)
+def test_the_printed_sheet_has_a_name_field_and_needs_no_notebook(entry):
+    sheet = Sheet(entry.name)
+    page = printing.page(entry, sheet, notebooks.for_student(entry, sheet))
+    assert '<p class="name">Name:' in page
+    assert page.count('class="answer"') == len(sheet.questions)
+    assert re.findall(r"\bcell\b|notebook|sheet\.\w+\(|\bpress\b|install", page) == []
+
+
+@pytest.mark.parametrize("entry", ALL, ids=lambda each: each.name)
+def test_the_notebook_says_how_to_install_and_hand_in_and_has_the_cells_it_mentions(entry):
+    cells = notebooks.for_student(entry, Sheet(entry.name))["cells"]
+    address = yaml.safe_load((ROOT / "_config.yml").read_text())["repository"]["url"]
+    assert f"git clone {address}\n" in notebooks.text_of(cells[1])
+    assert "**To hand in,**" in notebooks.text_of(cells[1])
+    for cell, following in pairwise(cells[2:]):
+        assert not notebooks.has_tag(cell, "paper-only")
+        if "next cell" in notebooks.text_of(cell):
+            assert following["cell_type"] == "code"
+            assert not notebooks.question_of(following)

@@ -6,7 +6,7 @@ import pytest
 
 from redislab.sheets.catalog import SHEETS
 from redislab.sheets.questions import matches
-from tests.sheets.classes import sheet_of, solutions, unanswered
+from tests.sheets.classes import EDITIONS, sheet_of, solutions, unanswered
 
 STUDENTS = 50
 AT_ONCE = 2
@@ -26,10 +26,10 @@ def test_no_two_students_have_the_same_numbers(name):
 
 @pytest.mark.turns(STUDENTS // AT_ONCE)
 @pytest.mark.parametrize("begin", range(0, STUDENTS, AT_ONCE))
-@pytest.mark.parametrize("name", SHEETS)
-def test_the_solutions_get_full_points(name, begin):
+@pytest.mark.parametrize(("name", "edition"), EDITIONS)
+def test_the_solutions_get_full_points(name, edition, begin):
     for student in range(begin, begin + AT_ONCE):
-        sheet = sheet_of(name, student)
+        sheet = sheet_of(name, student, edition)
         verdicts = {
             question: sheet.judge(question, answer) for question, answer in solutions(sheet).items()
         }

@@ -1,0 +1,10 @@
+"""The second edition of the sheets. Each module imports the questions that have not changed.
+
+Every question here follows four rules, which `tests/sheets/test_fairness.py` checks:
+
+- The trial does what the text says.
+- No fixed answer earns points for most students. Functions are the exception, because a correct
+  one is correct for everybody.
+- Doing nothing earns nothing.
+- An answer that meets more of the requirements earns at least as much (`scoring.py`).
+"""

@@ -1,0 +1,124 @@
+"""Sheet 6, second edition: every outcome is equally likely, and oversizing earns nothing."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+
+from redislab.choosing import choose
+from redislab.labs.sentinel import SentinelLab
+from redislab.sheets import choose as first
+from redislab.sheets.choose import backups, copies, limit
+from redislab.sheets.forms import Choice
+from redislab.sheets.questions import Mistake, Numbers, Solved, Verdict
+from redislab.sheets.seeds import SEED_MAX, Draw
+
+__all__ = ["backups", "cheapest", "copies", "limit", "machine", "smallest"]
+
+# -- 1: the cheapest mode --------------------------------------------------------------------------
+
+
+def _cheapest_numbers(draw: Draw) -> Numbers:
+    """Draw a mode, then requirements until that mode alone is the cheapest."""
+    wanted = draw.pick(("single", "replicas", "sentinel", "cluster", "proxy"))
+    while True:
+        data_gb = draw.spread(10, 7) / 10
+        needs = {
+            "data_gb": data_gb,
+            "data_year_gb": round(data_gb * draw.whole(11, 20) / 10, 1),
+            "reads": draw.spread(2000, 6),
+            "writes": draw.spread(100, 8),
+            "outage_s": draw.pick((10, 60, 1800, 7200)),
+            "lost_writes": draw.spread(10_000, 12),
+        }
+        plans = choose(needs, budget=1_000_000)
+        costs = {mode: plans[mode]["cost"] for mode in plans.fits}
+        if [mode for mode, cost in costs.items() if cost == min(costs.values())] == [wanted]:
+            return needs
+
+
+def _cheapest_trial(numbers: Numbers, answer: str) -> Verdict:
+    assert first.cheapest.trial is not None, "it asks the planner"
+    verdict = first.cheapest.trial(numbers, answer)
+    return verdict if verdict.share == 1 else Verdict(0.0, verdict.words)
+
+
+cheapest = replace(first.cheapest, numbers=_cheapest_numbers, trial=_cheapest_trial)
+
+# -- 4: Sentinels that die with the master ---------------------------------------------------------
+
+_OUTCOMES = {
+    "promoted": "The remaining Sentinels promote the replica.",
+    "no leader": "They agree that the master is down, but they cannot elect a leader.",
+    "no quorum": "They cannot even agree that the master is down.",
+}
+
+
+def _outcome(sentinels: int, quorum: int, dead: int) -> str:
+    left = sentinels - dead
+    if left < quorum:
+        return "no quorum"
+    return "promoted" if 2 * left > sentinels else "no leader"
+
+
+def _machine_numbers(draw: Draw) -> Numbers:
+    wanted = draw.pick(tuple(_OUTCOMES))
+    while True:
+        sentinels = draw.whole(3, 6)
+        quorum, dead = draw.whole(2, sentinels - 1), draw.whole(1, sentinels - 1)
+        if _outcome(sentinels, quorum, dead) == wanted:
+            return {
+                "sentinels": sentinels,
+                "quorum": quorum,
+                "there": dead,
+                "down_after_ms": draw.whole(1500, 2999),
+                "moment": draw.moment(),
+                "_seed": draw.whole(1, SEED_MAX),
+            }
+
+
+def _machine(numbers: Numbers) -> Solved:
+    sentinels, quorum, dead = numbers["sentinels"], numbers["quorum"], numbers["there"]
+    with SentinelLab(
+        seed=numbers["_seed"],
+        replicas=1,
+        sentinels=sentinels,
+        quorum=quorum,
+        down_after_ms=numbers["down_after_ms"],
+    ) as lab:
+        for name in ("redis-1", *(f"sentinel-{place}" for place in range(1, dead + 1))):
+            lab.kill(name)
+        lab.run_for(numbers["down_after_ms"] / 1000 + 4)
+        events = {event.kind for event in lab.told()}
+    unfinished = "no leader" if "+odown" in events else "no quorum"
+    hint = "Compare the remaining Sentinels with the quorum, and then with a majority of all."
+    return Solved(
+        answer=_outcome(sentinels, quorum, dead),
+        seen="promoted" if "+promoted-slave" in events else unfinished,
+        why=f"{sentinels - dead} of {sentinels} Sentinels are left. It takes {quorum} to agree "
+        f"that the master is down, and a majority of all, {sentinels // 2 + 1}, to elect a leader.",
+        mistakes=tuple(Mistake(outcome, hint) for outcome in _OUTCOMES),
+    )
+
+
+machine = replace(first.machine, form=Choice(_OUTCOMES), numbers=_machine_numbers, solve=_machine)
+
+# -- 5: the smallest server ------------------------------------------------------------------------
+
+
+def _smallest_numbers(draw: Draw) -> Numbers:
+    return {**first.smallest.numbers(draw), "data_gb": draw.spread(60, 4) / 10}
+
+
+def _smallest_trial(numbers: Numbers, answer: float) -> Verdict:
+    if not 1 <= answer <= 10_000:
+        return Verdict(0.0, "Give the answer in GB.")
+    if not first.fits(numbers, answer):
+        return Verdict(0.0, "That is too little: keys, saves and the system need memory too.")
+    if first.fits(numbers, answer / 1.3):
+        return Verdict(0.0, "That fits, but it is over 30% more than necessary.")
+    if first.fits(numbers, answer / 1.15):
+        return Verdict(0.5, "That fits, but it is over 15% more than necessary.")
+    return Verdict(1.0, "Right. It fits, with at most 15% to spare.")
+
+
+smallest = replace(first.smallest, numbers=_smallest_numbers, trial=_smallest_trial)

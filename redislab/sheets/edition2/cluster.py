@@ -1,0 +1,146 @@
+"""Sheet 4, second edition: key names of one's own, wider ranges, and partial credit."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any
+
+import redis
+
+from redislab.cluster.slots import key_slot
+from redislab.labs.cluster import ClusterLab
+from redislab.sheets import cluster as first
+from redislab.sheets.cluster import deaths
+from redislab.sheets.configs import directives
+from redislab.sheets.edition2 import scoring
+from redislab.sheets.edition2.scoring import Requirement
+from redislab.sheets.programs import as_port, failure_of
+from redislab.sheets.questions import Numbers, Solved, Verdict
+from redislab.sheets.seeds import Draw
+from redislab.sheets.wires import EnoughError
+
+__all__ = ["deaths", "partial", "router", "served", "stranded", "together"]
+
+# -- 1: find a key's node --------------------------------------------------------------------------
+
+
+def _served(numbers: Numbers) -> Solved:
+    """Add the slots that the printed sheet lists, since nobody computes a CRC by hand."""
+    plain = re.sub(r"[{}]", "", numbers["key"])
+    slots = (f"{key_slot(text.encode()):>5}  {text}" for text in (plain, *plain.split(":")))
+    return replace(first.served.solve(numbers), shown={"slots": "\n".join(slots)})
+
+
+served = replace(first.served, solve=_served)
+
+# -- 2: hash tags ----------------------------------------------------------------------------------
+
+
+def _together_numbers(draw: Draw) -> Numbers:
+    return {**first.together.numbers(draw), "shop": f"shop{draw.whole(1000, 99_999)}"}
+
+
+def _together(numbers: Numbers) -> Solved:
+    solved = first.together.solve(numbers)
+    names = (f"{numbers['shop']}:{name}\n" for name in solved.answer.split())
+    return replace(solved, answer="".join(names))
+
+
+def _together_trial(numbers: Numbers, answer: str) -> Verdict:
+    names = [name for line in answer.splitlines() for name in line.partition("#")[0].split()]
+    if any(numbers["shop"] not in name for name in names):
+        return Verdict(0.0, f"Every name must contain {numbers['shop']}.")
+    assert first.together.trial is not None, "it writes the keys to a server"
+    return first.together.trial(numbers, "\n".join(names))
+
+
+together = replace(
+    first.together, numbers=_together_numbers, solve=_together, trial=_together_trial
+)
+
+# -- 4: writes to a master in the minority ---------------------------------------------------------
+
+
+def _stranded_numbers(draw: Draw) -> Numbers:
+    return {**first.stranded.numbers(draw), "rate": draw.spread(8, 5)}
+
+
+stranded = replace(first.stranded, numbers=_stranded_numbers)
+
+# -- 5: follow a redirect --------------------------------------------------------------------------
+
+
+def _router_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
+    keys = [f"{numbers['prefix']}:{number}" for number in range(numbers["keys"])]
+    requests: list[int] = []  # for each key
+    with ClusterLab(replicas=0, seed=numbers["_seed"], node_timeout_ms=2000) as lab:
+        nodes = {each.port: each for each in lab.nodes.values()}
+        owners = {key: lab.owner(key).port for key in keys}
+        known = min(nodes, key=list(owners.values()).count)  # so that most keys are redirected
+
+        def send(port: object, command: object) -> str:
+            requests[-1] += 1
+            if requests[-1] > 20:
+                raise EnoughError("it is in an endless loop of requests")
+            if as_port(port) not in nodes:
+                return f"Could not connect to Redis at 127.0.0.1:{port}: Connection refused"
+            return lab.cli(str(command), nodes[as_port(port)])
+
+        failure = ""
+        for key in keys:
+            requests.append(0)
+            failure = failure_of(program, send, known, f"SET {key} x", lab=lab) or failure
+        missing = [
+            key for key in keys if lab.cli(f"GET {key}", nodes[owners[key]]).strip() != '"x"'
+        ]
+    if missing:
+        redirected = any(owners[key] != known and key not in missing for key in keys)
+        outcome = f"{len(keys) - len(missing)} of {len(keys)} keys were stored. {failure}"
+        return Verdict(0.25 if redirected else 0.0, outcome.strip())
+    if failure:
+        return Verdict(0.5, f"All keys were stored. {failure}")
+    if max(requests) > 2:
+        return Verdict(0.5, f"All keys were stored, but one of them took {max(requests)} requests.")
+    return Verdict(1.0, f"Right. It took {sum(requests)} requests for {len(keys)} keys.")
+
+
+router = replace(first.router, trial=_router_trial)
+
+# -- 6: write redis.conf ---------------------------------------------------------------------------
+
+
+def _partial_trial(numbers: Numbers, answer: str) -> Verdict:
+    config = directives(answer)
+    try:
+        settings = scoring.settings_of(config)
+        coverage = _coverage_requirement(settings["cluster-require-full-coverage"])
+    except (*scoring.START_ERRORS, redis.RedisError) as error:
+        return scoring.not_started("Redis", error)
+    timeout, wanted = int(settings["cluster-node-timeout"]), round(numbers["patience"] * 1000)
+    requirements = [
+        Requirement(settings["cluster-enabled"] == "yes", "Cluster mode is not enabled."),
+        Requirement(
+            timeout == wanted,
+            f"A node counts as failed after {timeout} ms; it must be {wanted} ms.",
+            is_personal=True,
+        ),
+        scoring.memory_requirement(settings, numbers["kilobytes"], "kB"),
+        coverage,
+    ]
+    return scoring.score(requirements, "One node died, and the others kept serving their keys.")
+
+
+def _coverage_requirement(setting: str) -> Requirement:
+    """Kill one master of three, and write to another."""
+    config = {"cluster-require-full-coverage": setting}
+    with ClusterLab(replicas=0, node_timeout_ms=1000, config=config) as lab:
+        alive: Any = lab.owner("page")
+        lab.kill(next(each for each in lab.masters if each != alive))
+        lab.run_for(4.0)
+        reply = lab.cli("SET page x", alive).strip()
+    return Requirement(reply == "OK", f"After one node died, another one replied: {reply}.")
+
+
+partial = replace(first.partial, trial=_partial_trial)

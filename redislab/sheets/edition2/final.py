@@ -1,0 +1,131 @@
+"""The final sheet, second edition: partial credit for the program and the configuration."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any
+
+import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
+
+from redislab.labs.replication import ReplicationLab
+from redislab.labs.single import SingleLab
+from redislab.sheets import final as first
+from redislab.sheets.configs import directives
+from redislab.sheets.edition2 import scoring
+from redislab.sheets.edition2.scoring import Requirement
+from redislab.sheets.edition2.sentinel import partition
+from redislab.sheets.final import lag, members_of, symptom, unreachable
+from redislab.sheets.programs import failure_of
+from redislab.sheets.questions import Numbers, Solved, Verdict
+from redislab.sheets.seeds import Draw
+from redislab.worlds.base import CLIENT, OBSERVER
+
+__all__ = ["durable", "lag", "partition", "payments", "symptom", "unreachable"]
+
+# -- 5: retry without paying twice -----------------------------------------------------------------
+
+_DELAY_SECONDS = 0.05
+
+
+def _payments_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
+    wanted = [str(numbers["first"] + place) for place in range(numbers["count"])]
+    with ReplicationLab(replicas=0, seed=numbers["_seed"]) as lab:
+        (server,) = lab.nodes.values()
+        _lose_messages(lab, reply_to=wanted[numbers["_silent"] - 1], request_after=wanted[-2])
+        client = lab.client(server, socket_timeout=0.3, retry=Retry(NoBackoff(), 0))
+        failure = failure_of(program, client, wanted, lab=lab)
+        lab.run_for(2 * _DELAY_SECONDS)
+        recorded = members_of(lab.client(server, at=OBSERVER, decode_responses=True), "paid")
+    found = set(recorded) & set(wanted)
+    if len(recorded) > len(set(recorded)):
+        return Verdict(0.0, "A payment was recorded twice.")
+    outcome = f"{len(found)} of {len(wanted)} payments were recorded. {failure}".strip()
+    if len(found) < len(wanted) or failure:
+        survived = any(number in found for number in wanted[numbers["_silent"] :])
+        return Verdict(0.5 if survived else 0.0, outcome)
+    if len(recorded) > len(wanted):
+        return Verdict(0.5, 'All payments were recorded, but "paid" has other entries too.')
+    return Verdict(1.0, "Right. Every payment was recorded exactly once.")
+
+
+def _lose_messages(lab: ReplicationLab, *, reply_to: str, request_after: str) -> None:
+    """Break the client's connection twice, when these payments have been recorded.
+
+    Watching the server's data hits the right moment however the function sends its commands.
+    """
+    server = lab.master
+    observer = lab.client(server, at=OBSERVER, decode_responses=True)
+    lab.delay(CLIENT, server, _DELAY_SECONDS)
+    # At once, the reply is in flight. One delay later, the next request is.
+    pending = [(reply_to, 0.0), (request_after, 1.2 * _DELAY_SECONDS)]
+    ends = lab.now + 60
+
+    def watch() -> None:
+        recorded = members_of(observer, "paid")
+        for number, seconds in [each for each in pending if each[0] in recorded]:
+            pending.remove((number, seconds))
+            lab.after(seconds, lab.drop, CLIENT, server)
+        if pending and lab.now < ends:
+            lab.after(0.4 * _DELAY_SECONDS, watch)
+
+    lab.after(0, watch)
+
+
+payments = replace(first.payments, trial=_payments_trial)
+
+# -- 6: write redis.conf ---------------------------------------------------------------------------
+
+
+def _durable_numbers(draw: Draw) -> Numbers:
+    return {**first.durable.numbers(draw), "megabytes": draw.whole(100, 900)}
+
+
+def _durable(numbers: Numbers) -> Solved:
+    solved = first.durable.solve(numbers)
+    return replace(solved, answer=f"{solved.answer}maxmemory {numbers['megabytes']}mb\n")
+
+
+def _durable_trial(numbers: Numbers, answer: str) -> Verdict:
+    config = directives(answer)
+    unlimited = scoring.without_login(config) | {"maxmemory": "0"}
+    try:
+        requirements = [
+            scoring.password_requirement(config, numbers["password"]),
+            scoring.memory_requirement(scoring.settings_of(config), numbers["megabytes"], "MB"),
+            _survival(unlimited, "a crash of the process", SingleLab.kill),
+            # With the log turned on, so that this requirement does not depend on the previous one.
+            _survival(unlimited | {"appendonly": "yes"}, "a power failure", _cut_power),
+        ]
+    except (*scoring.START_ERRORS, redis.RedisError) as error:
+        return scoring.not_started("Redis", error)
+    return scoring.score(requirements, "Every acknowledged order survived both kinds of failure.")
+
+
+def _cut_power(lab: SingleLab) -> None:
+    lab.power_off(kept=0.0)
+
+
+def _survival(
+    config: dict[str, Any], failure: str, fail: Callable[[SingleLab], Any]
+) -> Requirement:
+    """Store orders and fail three times, so that not every failure follows a periodic fsync."""
+    written = 0
+    with SingleLab(config=config) as lab:
+        client: Any = lab.client()
+        for orders in (27, 11, 8):
+            for _ in range(orders):
+                client.set(f"order:{written}", "paid")
+                written += 1
+                lab.run_for(0.05)
+            fail(lab)
+            lab.restart()
+            lab.run_for(0.5)
+            if lost := written - client.dbsize():
+                return Requirement(False, f"After {failure}, {lost} of {written} orders were gone.")
+    return Requirement(True, "")
+
+
+durable = replace(first.durable, numbers=_durable_numbers, solve=_durable, trial=_durable_trial)

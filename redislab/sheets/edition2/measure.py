@@ -1,0 +1,62 @@
+"""Sheet 1, second edition: the cache's configuration is scored by requirement."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+import redis
+
+from redislab.labs.single import SingleLab
+from redislab.sheets import measure as first
+from redislab.sheets.configs import directives
+from redislab.sheets.edition2 import scoring
+from redislab.sheets.edition2.scoring import Requirement
+from redislab.sheets.measure import clients, memory, pipeline, received, request
+from redislab.sheets.questions import Numbers, Verdict
+from redislab.sheets.seeds import Draw
+
+__all__ = ["cache", "clients", "memory", "pipeline", "received", "request"]
+
+_PAGE = "x" * 20_000
+_PAGES = 150  # about three times what fits into the trial's limit
+
+
+def _cache_numbers(draw: Draw) -> Numbers:
+    return {**first.cache.numbers(draw), "megabytes": draw.whole(100, 900)}
+
+
+def _cache_trial(numbers: Numbers, answer: str) -> Verdict:
+    config = directives(answer)
+    try:
+        requirements = [
+            scoring.password_requirement(config, numbers["password"]),
+            scoring.memory_requirement(scoring.settings_of(config), numbers["megabytes"], "MB"),
+            _eviction_requirement(scoring.without_login(config) | {"maxmemory": "2mb"}),
+        ]
+    except (*scoring.START_ERRORS, redis.RedisError) as error:
+        return scoring.not_started("Redis", error)
+    return scoring.score(requirements, "The server evicted the least recently read pages.")
+
+
+def _eviction_requirement(config: dict[str, Any]) -> Requirement:
+    """Overfill a server. Some pages are read all the time, and some were popular only at first."""
+    recent, former = ([f"{kind}:{number}" for number in range(8)] for kind in ("recent", "former"))
+    with SingleLab(config=config) as lab:
+        client: Any = lab.client()
+        try:
+            client.mset(dict.fromkeys(recent + former, "x"))
+            client.mget(former * 500)
+            for number in range(_PAGES):
+                client.set(f"page:{number}", _PAGE)
+                client.mget(recent)
+                lab.run_for(0.25)  # the LRU clock counts whole seconds
+        except redis.OutOfMemoryError:
+            return Requirement(False, "When its memory is full, the server refuses new pages.")
+        if client.exists(*recent) < len(recent):
+            return Requirement(False, "The server evicts pages that are read all the time.")
+        kept_old = client.exists(*former) > len(former) / 2
+    return Requirement(not kept_old, "The server keeps pages that nobody has read for a long time.")
+
+
+cache = replace(first.cache, numbers=_cache_numbers, trial=_cache_trial)

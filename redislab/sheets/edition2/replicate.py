@@ -1,0 +1,122 @@
+"""Sheet 2, second edition: guesses earn nothing, and the basket must be in Redis."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import replace
+from typing import Any
+
+from redislab.labs.outages import outage
+from redislab.labs.replication import ReplicationLab
+from redislab.sheets import replicate as first
+from redislab.sheets.forms import Choice
+from redislab.sheets.programs import failure_of
+from redislab.sheets.questions import Numbers, Solved, Verdict
+from redislab.sheets.replicate import heir, waiting
+from redislab.sheets.seeds import Draw
+from redislab.wire.resp import request
+from redislab.worlds.base import OBSERVER
+
+__all__ = ["backlog", "basket", "broken", "heir", "rescue", "waiting"]
+
+# -- 1: predict an outage --------------------------------------------------------------------------
+
+_OUTCOMES = {
+    "not noticed": "The delayed stream, on the same connection: neither server timed out.",
+    "partial": "A partial resync: it reconnects, and gets the bytes that it missed.",
+    "full": "A full resync: it reconnects, and gets a copy of all data.",
+}
+broken = replace(first.broken, form=Choice(_OUTCOMES))
+
+# -- 2: size the backlog ---------------------------------------------------------------------------
+
+
+def _backlog_numbers(draw: Draw) -> Numbers:
+    return {**first.backlog.numbers(draw), "rate": draw.spread(12_000, 6)}
+
+
+def _backlog_trial(numbers: Numbers, answer: float) -> Verdict:
+    seconds, rate = numbers["seconds"], numbers["rate"]
+    written = seconds * rate
+    if answer < 16 * 1024:
+        return Verdict(0.0, "A backlog has at least 16 kB. Give the answer in bytes.")
+    excess = f"That is {answer / written:.2f} times the bytes written during the outage"
+    if answer > 3 * written:
+        return Verdict(0.0, f"{excess}, far more than needed.")
+    if answer > 2 * written + 1:
+        return Verdict(0.5, f"{excess}. It works, but twice is the limit.")
+    config = {"repl-timeout": 5, "repl-ping-replica-period": 1, "repl-backlog-size": round(answer)}
+    with ReplicationLab(replicas=1, seed=numbers["_seed"], config=config) as lab:
+        found = outage(lab, seconds, rate, value_bytes=rate // 10, keys=10)
+    if found.verdict == "partial":
+        return Verdict(1.0, f"Right. The replica got a partial resync of {found.sent:,} bytes.")
+    return Verdict(0.0, f"The replica missed {found.missed:,} bytes, and needed a full resync.")
+
+
+backlog = replace(first.backlog, numbers=_backlog_numbers, trial=_backlog_trial)
+
+# -- 5: truncate the append-only file --------------------------------------------------------------
+
+
+def _last_invoice(numbers: Numbers) -> tuple[bytes, bytes, bytes]:
+    last = numbers["invoices"] - 1
+    return b"SET", b"invoice:%d" % (numbers["first"] + last), b"%d" % (100 + last)
+
+
+def _rescue(numbers: Numbers) -> Solved:
+    """Add what the printed sheet shows instead of the file."""
+    solved = first.rescue.solve(numbers)
+    words = _last_invoice(numbers)
+    begins = solved.answer - len(request(words))
+    return replace(
+        solved, shown={**solved.shown, "begins": begins, "last": b" ".join(words).decode()}
+    )
+
+
+def _rescue_trial(numbers: Numbers, answer: float) -> Verdict:
+    assert first.rescue.trial is not None, "it starts a server with the truncated file"
+    verdict = first.rescue.trial(numbers, answer)
+    if 0 < verdict.share < 1 and answer < _rescue(numbers).shown["begins"]:
+        return Verdict(0.0, verdict.words)  # more than the last invoice is missing
+    return verdict
+
+
+rescue = replace(first.rescue, solve=_rescue, trial=_rescue_trial)
+
+# -- 6: read your own writes -----------------------------------------------------------------------
+
+
+def _basket_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
+    items = [b"item-%d" % (numbers["first"] + place) for place in range(numbers["items"] + 1)]
+    slowest = 0.0
+    with ReplicationLab(replicas=1) as lab:
+        master, replica = lab.nodes.values()
+        observer: Any = lab.client(master, at=OBSERVER)
+        observer.rpush("basket", items[0])  # so a list that the function keeps itself is wrong
+        lab.delay(master, replica, numbers["way"] / 1000)
+        lab.run_for(2.0)
+        clients = lab.client(master), lab.client(replica)
+        for count, item in enumerate(items[1:], 2):
+            pages: list[object] = []
+            began = lab.now
+            if failure := failure_of(program, *clients, item, pages.append, lab=lab):
+                return Verdict(0.0, failure)
+            slowest = max(slowest, lab.now - began)
+            if not pages:
+                return Verdict(0.0, "Your function did not call show().")
+            if observer.lrange("basket", 0, -1) != items[:count]:
+                return Verdict(0.0, 'Add each item once to the end of the list "basket".')
+            if _as_items(pages[-1]) != items[:count]:
+                shown = f"{pages[-1]!r:.80}"
+                return Verdict(0.0, f"The basket had {count} items, but the page showed {shown}.")
+    if slowest > 1.01:  # a sleep of one second, and the requests around it
+        return Verdict(0.5, f"The page was complete, but the customer waited {slowest:.1f} s.")
+    return Verdict(1.0, "Right. Every page showed the whole basket.")
+
+
+def _as_items(page: object) -> list[object]:
+    items = page if isinstance(page, list | tuple) else []
+    return [each.encode() if isinstance(each, str) else each for each in items]
+
+
+basket = replace(first.basket, trial=_basket_trial)

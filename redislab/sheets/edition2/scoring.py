@@ -1,0 +1,86 @@
+"""Score a configuration file by the requirements that it meets."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from redislab.labs.single import SingleLab
+from redislab.server.configuration.file import StartupExit
+from redislab.sheets.configs import in_a_line
+from redislab.sheets.questions import Verdict
+from redislab.worlds.base import WorldError
+
+START_ERRORS = (StartupExit, WorldError, ValueError)
+"""What a lab raises for a configuration that its node refuses."""
+
+_LOGIN = ("requirepass", "user")
+
+
+@dataclass(frozen=True)
+class Requirement:
+    """One thing that the text of a question asks for. All of them weigh the same.
+
+    Attributes:
+        is_met: whether the answer does it.
+        problem: a sentence for the student if it does not.
+        is_personal: whether it takes one of the student's own values.
+    """
+
+    is_met: bool
+    problem: str
+    is_personal: bool = False
+
+
+def score(requirements: Sequence[Requirement], success: str) -> Verdict:
+    """Give the share of the requirements that are met.
+
+    A file with none of the student's own values earns nothing, since anybody's file would do.
+    """
+    problems = " ".join(each.problem for each in requirements if not each.is_met)
+    if not problems:
+        return Verdict(1.0, f"Right. {success}")
+    if not any(each.is_met and each.is_personal for each in requirements):
+        return Verdict(0.0, f"{problems} A file needs one of your own values to earn points.")
+    return Verdict(sum(each.is_met for each in requirements) / len(requirements), problems)
+
+
+def not_started(program: str, error: BaseException) -> Verdict:
+    """Return the verdict for a file that a program refuses."""
+    return Verdict(0.0, f"{program} does not start with this file: {in_a_line(error)}")
+
+
+def settings_of(config: Mapping[str, Any]) -> dict[str, str]:
+    """Start a server with these directives, and return its settings as CONFIG GET reports them.
+
+    Raises:
+        StartupExit: The server refuses them. The other `START_ERRORS` are possible too.
+    """
+    with SingleLab(config=without_login(config)) as lab:
+        settings: Any = lab.client(decode_responses=True).config_get("*")
+    return dict(settings)
+
+
+def without_login(config: Mapping[str, Any]) -> dict[str, Any]:
+    """Drop the password, so that the other requirements can be tested even if it is wrong."""
+    return {name: value for name, value in config.items() if name not in _LOGIN}
+
+
+def password_requirement(config: Mapping[str, Any], password: str) -> Requirement:
+    """Test that a server with these directives requires this password."""
+    with SingleLab(config=config) as lab:
+        replies = lab.exchange(f"PING\r\nAUTH {password}\r\n".encode()).splitlines()
+    if not replies or not replies[0].startswith(b"-NOAUTH"):
+        return Requirement(False, "The server does not require a password.", is_personal=True)
+    problem = f"The server does not accept the password {password}."
+    return Requirement(replies[1:] == [b"+OK"], problem, is_personal=True)
+
+
+def memory_requirement(settings: Mapping[str, str], amount: int, unit: str) -> Requirement:
+    """Test `maxmemory`. Both 1,000 and 1,024 count as a kilobyte."""
+    power = {"kB": 1, "MB": 2}[unit]
+    limit = int(settings["maxmemory"])
+    found = f"The memory limit is {limit:,} bytes" if limit else "There is no memory limit"
+    is_met = limit in {amount * 1000**power, amount * 1024**power}
+    return Requirement(is_met, f"{found}; it must be {amount:,} {unit}.", is_personal=True)

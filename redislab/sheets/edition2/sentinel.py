@@ -1,0 +1,145 @@
+"""Sheet 3, second edition: wider ranges, trials that follow the text, and partial credit."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+import redis
+
+from redislab.labs.replication import ReplicationLab
+from redislab.labs.sentinel import SentinelLab
+from redislab.sheets import sentinel as first
+from redislab.sheets.configs import directives
+from redislab.sheets.edition2 import scoring
+from redislab.sheets.edition2.drill import drill
+from redislab.sheets.edition2.scoring import Requirement
+from redislab.sheets.programs import survivor_trial
+from redislab.sheets.questions import Numbers, Solved, Verdict
+from redislab.sheets.seeds import SEED_MAX, Draw
+from redislab.sheets.sentinel import died
+from redislab.worlds.base import OBSERVER, NodeSpec
+
+__all__ = ["acknowledged", "died", "drill", "partition", "patience", "survivor", "watcher"]
+
+# -- 2 and 3: predict a partition ------------------------------------------------------------------
+
+
+def _partition(numbers: Numbers) -> Solved:
+    return replace(first.partition.solve(numbers), also=())
+
+
+partition = replace(first.partition, solve=_partition)
+
+
+def _acknowledged_numbers(draw: Draw) -> Numbers:
+    return {**first.acknowledged.numbers(draw), "rate": draw.spread(5, 5)}
+
+
+def _acknowledged(numbers: Numbers) -> Solved:
+    run = first.acknowledged.solve(numbers)
+    return replace(run, answer=(numbers["lag"] + 1) * numbers["rate"], seen=run.answer, also=())
+
+
+acknowledged = replace(first.acknowledged, numbers=_acknowledged_numbers, solve=_acknowledged)
+
+# -- 4: choose down-after-milliseconds -------------------------------------------------------------
+
+_FAILOVER_SECONDS = 3  # the text's bound for the vote and the promotion
+_QUIET_SECONDS = 30  # between the stall and the death
+
+
+def _timeout_numbers(draw: Draw) -> Numbers:
+    stall_ms = draw.whole(2000, 32_000)
+    return {
+        "pause": stall_ms / 1000,
+        "allowed": (stall_ms + draw.whole(5000, 7000)) / 1000,
+        "_seed": draw.whole(1, SEED_MAX),
+    }
+
+
+def _timeout(numbers: Numbers) -> Solved:
+    low, high = numbers["pause"], numbers["allowed"] - _FAILOVER_SECONDS
+    return Solved(
+        answer=round(500 * (low + high)),
+        why=f"The timeout must be longer than the stall, {low:g} s. It must also leave "
+        f"{_FAILOVER_SECONDS} s for the failover, so it can be at most {high:.3f} s.",
+    )
+
+
+def _timeout_trial(numbers: Numbers, answer: float) -> Verdict:
+    stall, allowed = numbers["pause"], numbers["allowed"]
+    if answer < 100:
+        return Verdict(0.0, "The directive takes milliseconds, not seconds.")
+    too_late = Verdict(0.0, f"After the master died, writes failed for more than {allowed:g} s.")
+    if answer > 1000 * allowed:
+        return too_late
+    with SentinelLab(seed=numbers["_seed"], down_after_ms=round(answer), replicas=1) as lab:
+        lab.pause("redis-1")
+        lab.run_for(stall)
+        lab.resume("redis-1")
+        lab.run_for(_QUIET_SECONDS)
+        if any(event.kind == "+switch-master" for event in lab.told()):
+            return Verdict(0.0, f"The Sentinels replaced a master that stalled for {stall:g} s.")
+        writer = lab.writer(rate=10)
+        lab.run_for(0.5)
+        killed = lab.now
+        lab.kill("redis-1")
+        lab.run_for(allowed)
+        writer.stop()
+        waits = [write.ended - killed for write in writer.acknowledged if write.ended]
+        waits = [each for each in waits if each > 0.1]  # not the reply that was in flight
+    if waits:
+        return Verdict(1.0, f"Right. Writes succeeded again {waits[0]:.1f} s after the death.")
+    # A split vote takes longer than the text promises, and no setting could have prevented it.
+    if 1000 * stall < answer <= 1000 * (allowed - _FAILOVER_SECONDS):
+        return Verdict(1.0, "Right. That is longer than the stall, and leaves time for a failover.")
+    return too_late
+
+
+patience = replace(first.patience, numbers=_timeout_numbers, solve=_timeout, trial=_timeout_trial)
+
+# -- 5: survive a failover -------------------------------------------------------------------------
+
+survivor = replace(first.survivor, trial=survivor_trial)
+
+# -- 6: write sentinel.conf ------------------------------------------------------------------------
+
+
+def _watcher_trial(numbers: Numbers, answer: str) -> Verdict:
+    service, password = numbers["service"], numbers["password"]
+    timeout_ms = round(numbers["patience"] * 1000)
+    config = {"requirepass": password}
+    with ReplicationLab(seed=numbers["_seed"], replicas=1, config=config) as lab:
+        try:
+            lab.place.start(NodeSpec("watcher", directives(answer), program="sentinel"))
+            lab.run_for(2.0)
+            client: Any = lab.place.client("watcher", OBSERVER, decode_responses=True)
+            masters = client.sentinel_masters()
+        except scoring.START_ERRORS as error:
+            return scoring.not_started("Sentinel", error)
+        except redis.RedisError as error:
+            return Verdict(0.0, f"Sentinel refuses the command SENTINEL MASTERS: {error}")
+    masters = {name: each for name, each in masters.items() if each["port"] == 6379}
+    if not masters:
+        return Verdict(0.0, "Sentinel does not monitor the master at 127.0.0.1, port 6379.")
+    master = masters.get(service) or next(iter(masters.values()))
+    timeout, quorum = master["down-after-milliseconds"], master["quorum"]
+    requirements = [
+        Requirement(service in masters, f"The master is not named {service}.", is_personal=True),
+        Requirement(
+            master["num-slaves"] == 1,
+            "Sentinel cannot log in to the master, so it finds no replica to promote.",
+            is_personal=True,
+        ),
+        Requirement(
+            timeout == timeout_ms,
+            f"The master counts as down after {timeout} ms; it must be {timeout_ms} ms.",
+            is_personal=True,
+        ),
+        Requirement(quorum == 2, f"The quorum is {quorum}, but two of three Sentinels must agree."),
+    ]
+    return scoring.score(requirements, "Sentinel logged in to the master and found its replica.")
+
+
+watcher = replace(first.watcher, trial=_watcher_trial)

@@ -1,0 +1,102 @@
+"""Sheet 5, second edition: wider ranges, no ties on the ring, and partial credit for the pool."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+import redis
+
+from redislab.labs.ring import RingLab
+from redislab.ring import Ring
+from redislab.ring.proxy.conf import ConfError
+from redislab.sheets import shard as first
+from redislab.sheets.edition2 import scoring
+from redislab.sheets.edition2.scoring import Requirement
+from redislab.sheets.questions import Numbers, Solved, Verdict
+from redislab.sheets.seeds import Draw
+from redislab.sheets.shard import burden, ejected, keys_by_user, proxy_spec, remapped
+from redislab.worlds.base import CLIENT
+from redislab.worlds.proxies import CLIENT_OPTIONS
+
+__all__ = ["burden", "ejected", "joined", "owner", "pool", "remapped"]
+
+# -- 2: add a server to a ring ---------------------------------------------------------------------
+
+
+def _joined_numbers(draw: Draw) -> Numbers:
+    return {**first.joined.numbers(draw), "keys": draw.spread(2000, 5)}
+
+
+def _joined(numbers: Numbers) -> Solved:
+    run = first.joined.solve(numbers)
+    share = round(numbers["keys"] / (numbers["servers"] + 1))
+    return replace(run, answer=share, seen=run.answer, also=())
+
+
+joined = replace(first.joined, numbers=_joined_numbers, solve=_joined)
+
+# -- 3: find a key's server ------------------------------------------------------------------------
+
+
+def _owner_numbers(draw: Draw) -> Numbers:
+    """Draw until the key is visibly apart from every point."""
+    while True:
+        numbers = first.owner.numbers(draw)
+        place = Ring.placed(numbers["_places"]).place(numbers["key"]) / 2**32
+        if all(abs(place - point) > 0.002 for point in numbers["_places"].values()):
+            return numbers
+
+
+owner = replace(first.owner, numbers=_owner_numbers)
+
+# -- 6: write nutcracker.yml -----------------------------------------------------------------------
+
+
+def _pool_trial(numbers: Numbers, answer: str) -> Verdict:
+    service, timeout = numbers["service"], numbers["timeout"]
+    with RingLab(shards=3, seed=numbers["_seed"]) as lab:
+        try:
+            name, spec = proxy_spec(answer, service)
+            lab.place.start(spec)
+        except (*scoring.START_ERRORS, ConfError, AttributeError, TypeError) as error:
+            return scoring.not_started("The proxy", error)
+        client = lab.place.client(spec.name, CLIENT, **CLIENT_OPTIONS)
+        try:
+            homes = keys_by_user(lab, client)
+        except redis.RedisError as error:
+            return Verdict(0.0, f"A write through the proxy failed: {error}")
+        waited_ms, recovered = _hang_a_server(lab, client)
+    requirements = [
+        Requirement(name == service, f"The pool is not named {service}.", is_personal=True),
+        Requirement(len(set().union(*homes.values())) == 3, "Not all three servers got keys."),
+        Requirement(
+            all(len(servers) == 1 for servers in homes.values()),
+            "The keys of one user ended up on different servers.",
+        ),
+        Requirement(
+            abs(waited_ms - timeout) <= 5,
+            f"When a server hung, the client waited {waited_ms:,.0f} ms instead of {timeout} ms.",
+            is_personal=True,
+        ),
+        Requirement(recovered, "After the first error, no other server took over the keys."),
+    ]
+    return scoring.score(requirements, "One server hung, and another one took over its keys.")
+
+
+def _hang_a_server(lab: RingLab, client: Any) -> tuple[float, bool]:
+    """Return how long a write to a hung server waits, in ms, and whether a retry succeeds."""
+    key = "{user:0}:name"
+    lab.pause(next(each for each in lab.shards if lab.client(each).exists(key)))
+    began, waited = lab.now, 0.0
+    for _ in range(2):
+        try:
+            client.set(key, "y")
+        except redis.RedisError:
+            waited = waited or (lab.now - began) * 1000
+        else:
+            return waited, True
+    return waited, False
+
+
+pool = replace(first.pool, trial=_pool_trial)

@@ -1,0 +1,90 @@
+"""Trials that run a student's function against a lab, and what they have in common."""
+
+from __future__ import annotations
+
+from collections.abc import Callable, Iterator
+from typing import Any
+
+import redis
+from redis.backoff import NoBackoff
+from redis.retry import Retry
+
+from redislab.labs.base import Lab
+from redislab.labs.sentinel import SentinelLab
+from redislab.sheets.questions import Numbers, Verdict
+from redislab.sheets.wires import FAILURE_SECONDS, run_program
+from redislab.worlds.base import OBSERVER
+
+
+def as_port(value: object) -> int:
+    """Return a port that was given as a number or as text, as redis-py accepts it; 0 for others."""
+    text = value.decode(errors="replace") if isinstance(value, bytes) else str(value)
+    return int(text) if text.strip().isdecimal() and len(text) < 20 else 0
+
+
+def failure_of(program: Callable[..., object], *arguments: Any, lab: Lab[Any]) -> str:
+    """Run a student's function; return a sentence about how it failed, or an empty string."""
+    try:
+        run_program(program, *arguments, sleep=lab.run_for)
+    except RuntimeError as failure:
+        return f"Your function failed: {str(failure).rstrip('.')}."
+    return ""
+
+
+def survivor_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
+    """Kill the master while a function stores orders, and score how far it recovers."""
+    first, dies_at = numbers["first"], numbers["_dies_at"]
+    wanted = [f"order:{number}" for number in range(first, first + numbers["orders"])]
+    with SentinelLab(
+        seed=numbers["_seed"], replicas=2, down_after_ms=2000, failover_timeout_ms=5000
+    ) as lab:
+        finder: Any = lab.sentinel_client(decode_responses=True)
+        servers = {each.port: each for each in lab.servers}
+        killed = asked_again = False
+
+        def orders() -> Iterator[str]:
+            nonlocal killed
+            for place, order in enumerate(wanted):
+                lab.run_for(0.1)
+                if place == dies_at:
+                    lab.kill("redis-1")
+                    killed = True
+                yield order
+
+        def ask_sentinel() -> int:
+            nonlocal asked_again
+            asked_again |= killed
+            lab.run_for(FAILURE_SECONDS)  # so that a loop that only asks still moves the clock
+            return int(finder.sentinel_get_master_addr_by_name(lab.service)[1])
+
+        def connect(port: object) -> redis.Redis:
+            if as_port(port) not in servers:
+                lab.run_for(FAILURE_SECONDS)
+                raise redis.ConnectionError(f"Error 111 connecting to 127.0.0.1:{port}.")
+            node = servers[as_port(port)]
+            return lab.client(node, socket_timeout=1.0, retry=Retry(NoBackoff(), 0))
+
+        failure = failure_of(program, orders(), ask_sentinel, connect, lab=lab)
+        if not killed:
+            return Verdict(0.0, failure or "Your function did not go through the orders.")
+        lab.wait_until(lambda now: now.master is not None and now.master.up, timeout=60, every=0.5)
+        values: Any = lab.client(lab.master, at=OBSERVER).mget(wanted)
+    return _survivor_verdict(values, dies_at, failure, asked_again=asked_again)
+
+
+def _survivor_verdict(
+    values: list[bytes | None], dies_at: int, failure: str, *, asked_again: bool
+) -> Verdict:
+    count, paid = len(values), values.count(b"paid")
+    if paid == count:
+        if failure:
+            return Verdict(0.75, f"All {count} orders were stored. {failure}")
+        return Verdict(1.0, f"Right. The master died, and the new one has all {count} orders.")
+    if None not in values:
+        return Verdict(0.5, 'Every order has a key, but its value must be "paid".')
+    outcome = f"The new master has {paid} of {count} orders. {failure}".strip()
+    if b"paid" in values[dies_at:]:
+        return Verdict(0.5, f"{outcome} Retry each order until it is stored.")
+    if asked_again and b"paid" in values:
+        return Verdict(0.25, f"{outcome} The failover takes several seconds, so keep trying.")
+    return Verdict(0.0, f"{outcome} After an error, ask the Sentinels for the master again.")

@@ -1,0 +1,114 @@
+"""Every question of the newest editions: guesses earn nothing, and more work earns more."""
+
+from functools import cache
+from itertools import combinations
+
+import pytest
+
+from redislab.sheets.catalog import SHEETS
+from redislab.sheets.forms import Choice, Number, Program, Text
+from tests.sheets.classes import sheet_of
+
+QUESTIONS = [(name, each) for name, entry in SHEETS.items() for each in entry.questions()]
+
+
+def questions(is_wanted):
+    found = [pytest.param(name, q, id=f"{name}-{q.name}") for name, q in QUESTIONS if is_wanted(q)]
+    assert found
+    return pytest.mark.parametrize(("name", "question"), found)
+
+
+@cache
+def student(name, number):
+    return sheet_of(name, number)
+
+
+def guesses(question, answers):
+    """The constants with the best chances: other students' answers, and extremes."""
+    if isinstance(question.form, Choice):
+        return list(question.form.letters)
+    distinct = sorted(set(answers))
+    if not isinstance(question.form, Number):
+        # Where all answers differ, as configuration files do, any of them is as good as another.
+        return distinct if len(distinct) < len(answers) else distinct[:1]
+    if question.trial is not None:  # each try costs a simulation
+        distinct = [distinct[len(distinct) * fifth // 5] for fifth in range(1, 5)]
+    return [0, 100, *distinct, 10**4, 10**9]
+
+
+@pytest.mark.turns(12)
+@questions(lambda question: not isinstance(question.form, Program))
+def test_no_constant_earns_points_for_most_students(name, question):
+    sheets = [student(name, number) for number in range(16 if question.trial else 30)]
+    answers = [sheet.solved(question.name).answer for sheet in sheets]
+    for guess in guesses(question, answers):
+        scored = sum(sheet.judge(question.name, guess).share > 0 for sheet in sheets)
+        assert scored <= len(sheets) / 2, guess
+
+
+@questions(lambda question: isinstance(question.form, Program))
+def test_a_function_that_does_nothing_earns_nothing(name, question):
+    def consume(*arguments):
+        for each in arguments:
+            if hasattr(each, "__next__"):
+                list(each)
+
+    for program in (lambda *_: None, consume):
+        assert student(name, 0).judge(question.name, program).share == 0
+
+
+@questions(lambda question: isinstance(question.form, Text))
+def test_a_text_that_does_nothing_earns_nothing(name, question):
+    for text in ("loglevel notice", "1 look", "a: {}", "?"):
+        assert student(name, 0).judge(question.name, text).share == 0, text
+
+
+@pytest.mark.turns(3)
+@questions(lambda question: question.form == Text("a redis.conf"))
+def test_each_right_line_of_a_redis_conf_earns_the_same(name, question):
+    sheet = student(name, 0)
+    lines = sheet.solved(question.name).answer.strip().splitlines()
+    others = student(name, 1).solved(question.name).answer.splitlines()
+    for count in range(1, len(lines) + 1):
+        for chosen in combinations(lines, count):
+            is_own = any(line not in others for line in chosen)
+            share = sheet.judge(question.name, "\n".join(chosen)).share
+            assert share == (count / len(lines) if is_own else 0), chosen
+
+
+@pytest.mark.parametrize(
+    ("name", "question", "old", "new", "share"),
+    [
+        ("1", "cache", "allkeys-lru", "allkeys-lfu", 2 / 3),
+        ("1", "cache", "allkeys-lru", "allkeys-random", 2 / 3),
+        ("1", "cache", "allkeys-lru", "volatile-lru", 2 / 3),
+        ("1", "cache", "maxmemory ", "MAXMEMORY\t", 1),
+        ("1", "cache", "requirepass ", "requirepass x", 2 / 3),
+        ("3", "watcher", "6379 2", "6379 1", 0.75),
+        ("3", "watcher", "6379 2", "6379 3", 0.75),
+        ("3", "watcher", "sentinel auth-pass", "# sentinel auth-pass", 0.75),
+        ("3", "watcher", "sentinel down-after", "# sentinel down-after", 0.75),
+        ("3", "watcher", "6379 2", "6390 2", 0),
+        ("3", "drill", "13 follow", "# 13 follow", 0.75),
+        ("3", "drill", "9 promote", "50 promote", 0.5),
+        ("4", "together", "{N}", "{all}:N", 0.5),
+        ("5", "pool", '  hash_tag: "{}"\n', "", 0.8),
+        ("5", "pool", "  auto_eject_hosts: true\n", "", 0.8),
+        ("5", "pool", ":\n  listen", "x:\n  listen", 0.8),
+        ("5", "pool", "    - 127.0.0.1:6381:1 third\n", "", 0.8),
+        ("5", "pool", "  timeout: ", "  timeout: 1", 0.8),
+    ],
+)
+def test_one_mistake_costs_one_requirement(name, question, old, new, share):
+    sheet = student(name, 0)
+    solution = sheet.solved(question).answer
+    assert old in solution
+    verdict = sheet.judge(question, solution.replace(old, new))
+    assert verdict.share == share, verdict.words
+
+
+def test_the_timeout_trial_rejects_values_on_both_sides():
+    sheet = student("3", 0)
+    given = sheet.given("patience")
+    tried = [given.pause - 1.5, given.pause + 0.2, given.allowed - 3, given.allowed - 0.05]
+    assert [sheet.judge("patience", 1000 * each).share for each in tried] == [0, 1, 1, 0]

@@ -1,0 +1,90 @@
+"""Answers as students type them."""
+
+from decimal import Decimal
+from fractions import Fraction
+
+import pytest
+from hypothesis import given
+from hypothesis import strategies as st
+
+from redislab.sheets.catalog import SHEETS
+from redislab.sheets.forms import Choice, FormError, Name, Number
+from tests.sheets.classes import EDITIONS
+
+SECONDS, MS = Number("s"), Number("ms")
+WRITES, BYTES = Number("writes", share=0.3, whole=True), Number("bytes", whole=True)
+PORT = Number("port", whole=True)
+LETTERS = Choice({"up": "It stays up.", "down": "It goes down."})
+NUMBERS = {
+    question.form
+    for name, edition in EDITIONS
+    for question in SHEETS[name].questions(edition)
+    if isinstance(question.form, Number)
+}
+
+
+@pytest.mark.parametrize(
+    ("form", "answer", "read"),
+    [
+        *((SECONDS, each, 13) for each in ("13 seconds", "13s", "13 sec.", "about 13 s", "~13")),
+        *((SECONDS, each, 13) for each in ("\uff11\uff13", "13000 ms", Decimal(13), b"13")),
+        *((SECONDS, each, 7.5) for each in ("7,5 s", "7.5", Fraction(15, 2), "0.125 min")),
+        (SECONDS, ".5", 0.5),
+        (MS, "0,125", 0.125),
+        (MS, "8 s", 8000),
+        (MS, "8000 milliseconds", 8000),
+        (WRITES, 93.3, 93.3),
+        *((WRITES, each, 1250) for each in ("1,250 writes", "1 250 orders", "1.25k", "1.25e3")),
+        *((WRITES, each, 1_200_000) for each in ("1.2 million writes", "1.200.000")),
+        (BYTES, "1mb", 2**20),
+        (BYTES, "1 MB", 10**6),
+        (Number("kB"), "2.3 MB", 2300),
+        (Number("requests a second"), "900/s", 900),
+        *((PORT, each, 7002) for each in ("7002", "port 7002", "127.0.0.1:7002", "redis-7002")),
+    ],
+)
+def test_a_number_is_read_as_it_was_meant(form, answer, read):
+    assert form.read(answer) == pytest.approx(read)
+
+
+@pytest.mark.parametrize(
+    ("form", "answer", "cause"),
+    [
+        (SECONDS, "13 writes", "must be in s"),
+        (WRITES, "13 seconds", "must be in writes"),
+        (SECONDS, "12 or 13", "not a number"),
+        (SECONDS, "12-13", "not a number"),
+        (SECONDS, "1,250", "two ways"),
+        (SECONDS, (7, 3), "write 7.3"),
+        (SECONDS, 10**400, "too large"),
+        (PORT, 7002.5, "whole number"),
+        (LETTERS, "a or b", "a letter"),
+        (LETTERS, "a) It goes down.", "a letter"),
+    ],
+    ids=lambda each: str(each)[:20],
+)
+def test_an_unclear_answer_is_refused_with_the_cause(form, answer, cause):
+    with pytest.raises(FormError, match=cause):
+        form.read(answer)
+
+
+def test_letters_and_names_may_be_decorated():
+    for answer in ("B", "(b)", "b.", "option b", "b) It goes down.", "it goes down"):
+        assert LETTERS.read(answer) == "down"
+    assert Name("a server").read(" `Basil`. ") == "basil"
+
+
+def test_every_number_is_read_as_feedback_shows_it():
+    for form in NUMBERS:
+        assert form.read(form.show(750)) == 750, form
+
+
+@given(
+    st.sampled_from([SECONDS, WRITES, BYTES, PORT]), st.text("0123456789.,e-: kmsB/(", max_size=9)
+)
+def test_any_text_gives_a_number_or_a_form_error(form, text):
+    try:
+        number = form.read(text)
+    except FormError:
+        return
+    assert isinstance(number, float)
