@@ -14,6 +14,7 @@ from redislab.labs.single import SingleLab
 from redislab.server.configuration.file import StartupExit
 from redislab.sheets.configs import directives, in_a_line
 from redislab.sheets.forms import Choice, Number, Program, Text
+from redislab.sheets.messages import ENDLESS
 from redislab.sheets.programs import as_port
 from redislab.sheets.questions import Mistake, Numbers, Question, Solved, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
@@ -282,7 +283,7 @@ def _router_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
             nonlocal sent
             sent += 1
             if sent > 20 * len(keys):
-                raise EnoughError("it sends requests again and again")
+                raise EnoughError(f"{ENDLESS} after {sent} requests")
             port = as_port(port)
             if port not in ports:
                 return f"Could not connect to Redis at 127.0.0.1:{port}: Connection refused"
@@ -337,7 +338,10 @@ maxmemory {numbers["kilobytes"]}kb
 
 def _partial_trial(numbers: Numbers, answer: str) -> Verdict:
     patience = numbers["patience"]
-    told = directives(answer)
+    try:
+        told = directives(answer)
+    except ValueError as refusal:
+        return Verdict(0.0, f"Redis does not start with this file: {refusal}")
     if str(told.get("cluster-enabled", "")).casefold() != "yes":
         return Verdict(0.0, "Cluster mode is not enabled: cluster-enabled is missing.")
     try:

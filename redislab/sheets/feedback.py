@@ -36,7 +36,7 @@ ul { padding-left: 1.25rem }
 def page(grade: Grade) -> str:
     """Render the feedback for a student as a self-contained HTML page."""
     sheet = entry(grade.sheet)
-    titles = headings(sheet)
+    titles = headings(sheet, grade.edition)
     who = html.escape(grade.student.name or grade.student.id)
     title = f"{sheet.label}: {sheet.title}"
     parts = [

@@ -103,6 +103,7 @@ def _grade(task: Task, sheet: Sheet, marks: Sequence[Mark], notes: Sequence[str]
         marks=tuple(marks),
         file=str(task.work.path),
         notes=(*task.notes, *notes),
+        edition=sheet.edition,
     )
 
 

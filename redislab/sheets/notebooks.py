@@ -22,6 +22,8 @@ from functools import cache
 from pathlib import Path
 from typing import Any
 
+import yaml
+
 import redislab
 from redislab.sheets.catalog import Entry
 from redislab.sheets.seeds import SAMPLE
@@ -33,6 +35,7 @@ Cell = dict[str, Any]
 FORMAT = 1
 """The version of what a sheet's notebook says about itself in its metadata."""
 
+_ADDRESS = "REPOSITORY_ADDRESS"
 _VALUE = re.compile(
     r"(?P<begin><!--=(?P<name>\w+)-->)(?P<before>\n?(?:```\w*\n|`)?)(?P<old>.*?)"
     r"(?P<after>(?:\n```|`)?\n?)(?P<end><!--/-->)",
@@ -52,6 +55,15 @@ def folder() -> Path:
     package = Path(redislab.__file__).parent
     inside = package / "sheets" / "sources"
     return inside if inside.is_dir() else package.parent / "notebooks" / "sheets"
+
+
+@cache
+def repository() -> str:
+    """Return the address that students clone, from `_config.yml` or the package's copy of it."""
+    for path in (folder() / "_config.yml", folder().parent.parent / "_config.yml"):
+        if path.is_file():
+            return str(yaml.safe_load(_read(path))["repository"]["url"])
+    return _ADDRESS
 
 
 @cache
@@ -223,7 +235,8 @@ def _personal(entry: Entry, sheet: Sheet, omit: str = "paper-only") -> Notebook:
                 text = text.replace(sample, f"{name} = {json.dumps(value, ensure_ascii=False)}")
             put(cell, text)
         elif cell["cell_type"] == "markdown":
-            put(cell, _close(re.sub(r"<!--(?:=\w+|/)-->", "", text_of(cell))))
+            text = _close(re.sub(r"<!--(?:=\w+|/)-->", "", text_of(cell)))
+            put(cell, text.replace(_ADDRESS, repository()))
     made["metadata"]["redislab"] = {
         "format": FORMAT,
         "sheet": entry.name,

@@ -22,7 +22,7 @@ def as_port(value: object) -> int:
     return int(text) if text.strip().isdecimal() and len(text) < 20 else 0
 
 
-def failure_of(program: Callable[..., object], *arguments: Any, lab: Lab[Any]) -> str:
+def failure_of(program: Callable[..., object], *arguments: Any, lab: Lab) -> str:
     """Run a student's function; return a sentence about how it failed, or an empty string."""
     try:
         run_program(program, *arguments, sleep=lab.run_for)

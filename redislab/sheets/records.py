@@ -48,6 +48,7 @@ class Grade:
         remarks: shown to the instructor only.
         held: whether the grade stays out of the gradebook until the instructor has reviewed it.
         override: the total that the instructor has set, which replaces the sum of the marks.
+        edition: of the sheet that was graded; None is the newest one.
     """
 
     student: Student
@@ -59,6 +60,7 @@ class Grade:
     remarks: tuple[str, ...] = ()
     held: bool = False
     override: float | None = None
+    edition: int | None = None
 
     @property
     def points(self) -> float:

@@ -20,6 +20,7 @@ from redislab.server.configuration.file import StartupExit
 from redislab.sheets.configs import directives, in_a_line
 from redislab.sheets.drill import drill
 from redislab.sheets.forms import Choice, Number, Program, Text
+from redislab.sheets.messages import ENDLESS
 from redislab.sheets.programs import survivor_trial
 from redislab.sheets.questions import Mistake, Numbers, Question, Solved, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
@@ -378,7 +379,7 @@ def _survivor_with_one_replica(numbers: Numbers, program: Callable[..., object])
             nonlocal asked
             asked += 1
             if asked > _ASKED_MAX or lab.now > begun + 60:
-                raise EnoughError("it was still trying after a minute, or without a pause")
+                raise EnoughError(f"{ENDLESS} after a minute or {_ASKED_MAX} tries")
             return int(finder.sentinel_get_master_addr_by_name(lab.service)[1])
 
         def connect(port: int) -> redis.Redis:
@@ -454,7 +455,7 @@ def _watcher_trial(numbers: Numbers, answer: str) -> Verdict:
         try:
             for name in watchers:
                 lab.place.start(NodeSpec(name, directives(answer), program="sentinel"))
-        except (StartupExit, WorldError) as refusal:
+        except (StartupExit, WorldError, ValueError) as refusal:
             return Verdict(0.0, f"Sentinel does not start with this file: {in_a_line(refusal)}")
         names = re.findall(r"\+monitor master (\S+)", lab.log(watchers[0]))
         if numbers["service"] not in names:

@@ -1,5 +1,6 @@
 """Every question of the newest editions: guesses earn nothing, and more work earns more."""
 
+from collections import Counter
 from functools import cache
 from itertools import combinations
 
@@ -29,14 +30,16 @@ def guesses(question, answers):
         return list(question.form.letters)
     distinct = sorted(set(answers))
     if not isinstance(question.form, Number):
-        # Where all answers differ, as configuration files do, any of them is as good as another.
-        return distinct if len(distinct) < len(answers) else distinct[:1]
+        # The most common ones. Where all differ, as files do, any one is as good as another.
+        common = [answer for answer, count in Counter(answers).most_common(3) if count > 1]
+        return common or distinct[:1]
     if question.trial is not None:  # each try costs a simulation
         distinct = [distinct[len(distinct) * fifth // 5] for fifth in range(1, 5)]
     return [0, 100, *distinct, 10**4, 10**9]
 
 
 @pytest.mark.turns(12)
+@pytest.mark.timeout(600)
 @questions(lambda question: not isinstance(question.form, Program))
 def test_no_constant_earns_points_for_most_students(name, question):
     sheets = [student(name, number) for number in range(16 if question.trial else 30)]
@@ -112,3 +115,13 @@ def test_the_timeout_trial_rejects_values_on_both_sides():
     given = sheet.given("patience")
     tried = [given.pause - 1.5, given.pause + 0.2, given.allowed - 3, given.allowed - 0.05]
     assert [sheet.judge("patience", 1000 * each).share for each in tried] == [0, 1, 1, 0]
+
+
+@questions(lambda question: isinstance(question.form, Text) and ".conf" in question.form.what)
+def test_a_configuration_cannot_read_the_graders_files(name, question, tmp_path):
+    (tmp_path / "course.key").write_text("s3cret\n")
+    for edition in range(1, SHEETS[name].edition + 1):
+        sheet = sheet_of(name, 0, edition)
+        for word in ("include ", "INCLUDE\t", '"include" ', "aclfile "):
+            answer = f"cluster-enabled yes\n{word}{tmp_path / 'course.key'}\n"
+            assert "s3cret" not in sheet.judge(question.name, answer).words

@@ -108,7 +108,7 @@ def test_files_of_other_programs_are_read(tmp_path, save):
     path = tmp_path / "mine.ipynb"
     path.write_bytes(save(notebooks.dumps(notebook_of("Zoë 7", clients="clients = 12"))))
     work = read(path)
-    assert (work.sheet, work.edition, work.student) == ("1", 1, "Zoë 7")
+    assert (work.sheet, work.edition, work.student) == ("1", entry("1").edition, "Zoë 7")
     assert any("clients = 12" in cell for cell in work.cells)
 
 

@@ -64,7 +64,8 @@ def write(name, edition):
             is_program = isinstance(sheet.question(question).form, Program)
             code = f"import time\n\nimport redis\n{answer}" if is_program else answer
             notebooks.put(cell, code if is_program else f"{question} = {answer!r}")
-    path_of(name, edition).write_text(notebooks.dumps(made), encoding="utf-8")
+    text = notebooks.dumps(made).replace(notebooks.repository(), "ADDRESS")
+    path_of(name, edition).write_text(text, encoding="utf-8")
 
 
 if __name__ == "__main__":

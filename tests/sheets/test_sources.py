@@ -65,10 +65,22 @@ def test_the_printed_sheet_has_a_name_field_and_needs_no_notebook(entry):
 def test_the_notebook_says_how_to_install_and_hand_in_and_has_the_cells_it_mentions(entry):
     cells = notebooks.for_student(entry, Sheet(entry.name))["cells"]
     address = yaml.safe_load((ROOT / "_config.yml").read_text())["repository"]["url"]
-    assert f"git clone {address}\n" in notebooks.text_of(cells[1])
+    assert f"git clone {address} redislab\n" in notebooks.text_of(cells[1])
     assert "**To hand in,**" in notebooks.text_of(cells[1])
     for cell, following in pairwise(cells[2:]):
         assert not notebooks.has_tag(cell, "paper-only")
         if "next cell" in notebooks.text_of(cell):
             assert following["cell_type"] == "code"
             assert not notebooks.question_of(following)
+
+
+def test_every_question_tests_exactly_one_listed_objective():
+    page = (ROOT / "book" / "instructors.md").read_text(encoding="utf-8")
+    table = page.partition("## Learning objectives")[2].partition("\n## ")[0]
+    rows = [line.split("|")[3] for line in table.splitlines() if line.startswith("|")][2:]
+    questions = [
+        f"{each.name[0].upper()}.{number}"
+        for each in ALL
+        for number, _ in enumerate(each.questions(), 1)
+    ]
+    assert sorted(", ".join(rows).replace(",", " ").split()) == sorted(questions)

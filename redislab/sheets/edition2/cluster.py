@@ -16,10 +16,10 @@ from redislab.sheets.cluster import deaths
 from redislab.sheets.configs import directives
 from redislab.sheets.edition2 import scoring
 from redislab.sheets.edition2.scoring import Requirement
+from redislab.sheets.messages import ENDLESS, EnoughError
 from redislab.sheets.programs import as_port, failure_of
 from redislab.sheets.questions import Numbers, Solved, Verdict
 from redislab.sheets.seeds import Draw
-from redislab.sheets.wires import EnoughError
 
 __all__ = ["deaths", "partial", "router", "served", "stranded", "together"]
 
@@ -83,7 +83,7 @@ def _router_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
         def send(port: object, command: object) -> str:
             requests[-1] += 1
             if requests[-1] > 20:
-                raise EnoughError("it is in an endless loop of requests")
+                raise EnoughError(f"{ENDLESS} after 20 requests for one key")
             if as_port(port) not in nodes:
                 return f"Could not connect to Redis at 127.0.0.1:{port}: Connection refused"
             return lab.cli(str(command), nodes[as_port(port)])
@@ -112,8 +112,8 @@ router = replace(first.router, trial=_router_trial)
 
 
 def _partial_trial(numbers: Numbers, answer: str) -> Verdict:
-    config = directives(answer)
     try:
+        config = directives(answer)
         settings = scoring.settings_of(config)
         coverage = _coverage_requirement(settings["cluster-require-full-coverage"])
     except (*scoring.START_ERRORS, redis.RedisError) as error:

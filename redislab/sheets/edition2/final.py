@@ -89,9 +89,9 @@ def _durable(numbers: Numbers) -> Solved:
 
 
 def _durable_trial(numbers: Numbers, answer: str) -> Verdict:
-    config = directives(answer)
-    unlimited = scoring.without_login(config) | {"maxmemory": "0"}
     try:
+        config = directives(answer)
+        unlimited = scoring.without_login(config) | {"maxmemory": "0"}
         requirements = [
             scoring.password_requirement(config, numbers["password"]),
             scoring.memory_requirement(scoring.settings_of(config), numbers["megabytes"], "MB"),

@@ -27,8 +27,8 @@ def _cache_numbers(draw: Draw) -> Numbers:
 
 
 def _cache_trial(numbers: Numbers, answer: str) -> Verdict:
-    config = directives(answer)
     try:
+        config = directives(answer)
         requirements = [
             scoring.password_requirement(config, numbers["password"]),
             scoring.memory_requirement(scoring.settings_of(config), numbers["megabytes"], "MB"),
