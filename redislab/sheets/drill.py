@@ -20,6 +20,7 @@ import redis
 from redislab.labs.byhand import Step
 from redislab.labs.replication import ReplicationLab
 from redislab.sheets.forms import Text
+from redislab.sheets.programs import as_port
 from redislab.sheets.questions import Numbers, Question, Solved, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
 from redislab.views.byhand import HandView, HandWatch
@@ -118,7 +119,7 @@ def replay(watch: HandWatch, allowed: float, answer: str, *, wrong_replica: floa
             try:
                 due = fault + float(at.replace(",", "."))
                 watch.think(min(120.0, max(HAND_SECONDS, due - watch.lab.now)))
-                known[what](*filter(None, names))
+                known[what](*(f"redis-{as_port(n)}" if as_port(n) else n for n in names if n))
             except KeyError:
                 return Verdict(0.0, f"Unknown step or server: {what} {' '.join(names)}".rstrip())
             except (RuntimeError, TypeError, ValueError, redis.RedisError) as refusal:

@@ -150,8 +150,9 @@ class Choice(Form):
         word = answer.strip().strip("()[].:*'\"` ").casefold()
         for letter, name in self.letters.items():
             statement = self.options[name].strip(".").casefold()
-            labeled = rf"(?:(?:option|answer):? +)?{letter}(?:[\W_]+{re.escape(statement)})?"
-            if word in {name.casefold(), statement} or re.fullmatch(labeled, word):
+            labeled = re.fullmatch(rf"(?:(?:option|answer):? +)?{letter}(?:\W+(.*))?", word)
+            is_labeled = labeled and statement.startswith((labeled[1] or "").rstrip(". …"))
+            if is_labeled or word in {name.casefold(), statement}:
                 return name
         raise FormError(f"expected {self.wanted}, not {answer[:40]!r}")
 
@@ -182,6 +183,8 @@ class Text(Form):
         """The text, without the indentation of its cell and with the line ends of Unix."""
         if isinstance(answer, bytes):
             answer = answer.decode("utf-8", "replace")
+        if isinstance(answer, list | tuple) and all(isinstance(each, str) for each in answer):
+            answer = "\n".join(answer)
         if not isinstance(answer, str):
             raise FormError(f"expected {self.wanted}, not {_kind(answer)}")
         if len(answer) > TEXT_MAX:

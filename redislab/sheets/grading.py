@@ -175,7 +175,10 @@ def _mark(
                 notes.append(f"{NEEDS_REVIEW}: {label}: {str(answer.problem).partition(' ')[2]}.")
         rival = chosen.rival if verdict.share < 1 else None
         if rival and _judge(sheet, name, rival.answer).share > verdict.share:
-            notes.append(f"{label}: A value that does not count would have earned more points.")
+            notes.append(
+                f"{NEEDS_REVIEW}: {label}: `{name}` is set more than once, and a value that does"
+                " not count would have earned more points."
+            )
         solved = sheet.solved(name)
         right = str(solved.answer) if isinstance(form, Program) else form.show(solved.answer)
         why = solved.why

@@ -81,7 +81,7 @@ def _survivor_verdict(
             return Verdict(0.75, f"All {count} orders were stored. {failure}")
         return Verdict(1.0, f"Right. The master died, and the new one has all {count} orders.")
     if None not in values:
-        return Verdict(0.5, 'Every order has a key, but its value must be "paid".')
+        return Verdict(0.25, 'Every order has a key, but its value must be "paid".')
     outcome = f"The new master has {paid} of {count} orders. {failure}".strip()
     if b"paid" in values[dies_at:]:
         return Verdict(0.5, f"{outcome} Retry each order until it is stored.")

@@ -44,21 +44,25 @@ def parse_quantity(text: str, unit: str, *, whole: bool) -> float:
     Raises:
         ValueError: It is not one number, or its unit measures something else.
     """
-    plain = unicodedata.normalize("NFKC", text).strip().replace("\u2212", "-")
+    plain = unicodedata.normalize("NFKC", text).replace("\u2212", "-")
+    # A calculation before the result, or a remark after it, is not part of the answer.
+    plain = re.sub(r"(?<=[\w.]) *\([^()]*\d[^()]*\)$", "", plain.rpartition("=")[2].strip())
     found = _QUANTITY.fullmatch(_BEFORE_PORT.sub("", plain) if unit == "port" else plain)
     if found is None:
         raise ValueError(f"{text[:40]!r} is not a number")
     factor = _factor(found["words"], unit)
-    digits = _with_decimal_point(found["digits"], whole=whole and factor == 1)
+    # The sheets write 1,250 for a thousand and more. Only in large units could it mean 1.25.
+    has_thousands = factor == 1 and (whole or unit not in {"s", "GB"})
+    digits = _with_decimal_point(found["digits"], has_thousands=has_thousands)
     try:
         return float(digits + (found["exponent"] or "")) * factor
     except ValueError:
         raise ValueError(f"{text[:40]!r} is not a number") from None
 
 
-def _with_decimal_point(written: str, *, whole: bool) -> str:
+def _with_decimal_point(written: str, *, has_thousands: bool) -> str:
     digits = re.sub(r"[_' ]", "", written)
-    if not whole and re.fullmatch(r"[-+]?[1-9]\d{0,2},\d{3}", digits):
+    if not has_thousands and re.fullmatch(r"[-+]?[1-9]\d{0,2},\d{3}", digits):
         point, none = digits.replace(",", "."), digits.replace(",", "")
         raise ValueError(f"{digits} can be read in two ways: write {point} or {none}")
     if re.fullmatch(r"[-+]?[1-9]\d{0,2}(,\d{3})+(\.\d+)?", digits):

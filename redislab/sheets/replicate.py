@@ -302,7 +302,9 @@ def _rescue_trial(numbers: Numbers, answer: float) -> Verdict:
     if there == wanted:
         return Verdict(1.0, f"Right. A server that loaded these bytes had all {wanted} invoices.")
     if there == 0:
-        return Verdict(0.0, "A server that loaded these bytes had no invoice: FLUSHALL is in them.")
+        is_flushed = b"flushall\r\n" in files[_LOG][: int(answer)].lower()
+        cause = "FLUSHALL is in them" if is_flushed else "they end before the first one"
+        return Verdict(0.0, f"A server that loaded these bytes had no invoice: {cause}.")
     return Verdict(0.5, f"A server that loaded these bytes had {there} of {wanted} invoices.")
 
 

@@ -167,6 +167,12 @@ def test_a_notebook_with_a_copied_starter_and_a_heading_gets_its_points(tmp_path
     ]
 
 
+def test_an_experiment_that_replaces_a_right_answer_needs_review():
+    grade, marks = grade_of(waiting(), "waiting = 0\nwaiting += 1")
+    assert marks["waiting"].points == 0
+    assert grade.notes[0].startswith(f"{NEEDS_REVIEW}: Question 4 (waiting)")
+
+
 def test_a_function_keeps_a_module_whose_name_is_reused():
     basket = BASKET.replace("master.wait(1, 1000)", "pause()")
     grade, marks = grade_of("import time\ndef pause():\n    time.sleep(0.2)", basket, "time = 3.5")

@@ -62,7 +62,7 @@ def test_a_function_that_does_nothing_earns_nothing(name, question):
 
 @questions(lambda question: isinstance(question.form, Text))
 def test_a_text_that_does_nothing_earns_nothing(name, question):
-    for text in ("loglevel notice", "1 look", "a: {}", "?"):
+    for text in ("loglevel notice", "1 look", "a: {}", "a: [1]", "- 1", "?"):
         assert student(name, 0).judge(question.name, text).share == 0, text
 
 
@@ -87,10 +87,18 @@ def test_each_right_line_of_a_redis_conf_earns_the_same(name, question):
         ("1", "cache", "allkeys-lru", "volatile-lru", 2 / 3),
         ("1", "cache", "maxmemory ", "MAXMEMORY\t", 1),
         ("1", "cache", "requirepass ", "requirepass x", 2 / 3),
-        ("3", "watcher", "6379 2", "6379 1", 0.75),
-        ("3", "watcher", "6379 2", "6379 3", 0.75),
-        ("3", "watcher", "sentinel auth-pass", "# sentinel auth-pass", 0.75),
-        ("3", "watcher", "sentinel down-after", "# sentinel down-after", 0.75),
+        ("1", "cache", "mb\n", " mb\n", 2 / 3),
+        ("1", "cache", "allkeys-lru", "allkeys-lru # evict", 2 / 3),
+        ("1", "cache", "allkeys-lru", "allkeys-lru\nevict yes", 0.8),
+        ("final", "durable", "always", "always\nmaxmemory-policy allkeys-lru", 0.75),
+        ("3", "drill", "redis-", "", 1),
+        ("5", "pool", "  redis: true\n", "", 0.8),
+        ("5", "pool", "  hash_tag:", "  hashtag:", 0.8),
+        ("3", "watcher", "auth-pass", "password", 2 / 3),
+        ("3", "watcher", "6379 2", "6379 1", 2 / 3),
+        ("3", "watcher", "6379 2", "6379 3", 2 / 3),
+        ("3", "watcher", "sentinel auth-pass", "# sentinel auth-pass", 2 / 3),
+        ("3", "watcher", "sentinel down-after", "# sentinel down-after", 2 / 3),
         ("3", "watcher", "6379 2", "6390 2", 0),
         ("3", "drill", "13 follow", "# 13 follow", 0.75),
         ("3", "drill", "9 promote", "50 promote", 0.5),

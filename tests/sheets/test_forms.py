@@ -8,7 +8,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from redislab.sheets.catalog import SHEETS
-from redislab.sheets.forms import Choice, FormError, Name, Number
+from redislab.sheets.forms import Choice, FormError, Name, Number, Text
 from tests.sheets.classes import EDITIONS
 
 SECONDS, MS = Number("s"), Number("ms")
@@ -32,6 +32,9 @@ NUMBERS = {
         (SECONDS, ".5", 0.5),
         (MS, "0,125", 0.125),
         (MS, "8 s", 8000),
+        (MS, "2,264 ms", 2264),
+        (WRITES, "36,844 pages (90%)", 36_844),
+        (BYTES, "1961*928 = 1819808", 1_819_808),
         (MS, "8000 milliseconds", 8000),
         (WRITES, 93.3, 93.3),
         *((WRITES, each, 1250) for each in ("1,250 writes", "1 250 orders", "1.25k", "1.25e3")),
@@ -69,9 +72,10 @@ def test_an_unclear_answer_is_refused_with_the_cause(form, answer, cause):
 
 
 def test_letters_and_names_may_be_decorated():
-    for answer in ("B", "(b)", "b.", "option b", "b) It goes down.", "it goes down"):
+    for answer in ("B", "(b)", "b.", "option b", "b) It goes down.", "b) It goes", "it goes down"):
         assert LETTERS.read(answer) == "down"
     assert Name("a server").read(" `Basil`. ") == "basil"
+    assert Text("names").read(["a", "b"]) == "a\nb\n"
 
 
 def test_every_number_is_read_as_feedback_shows_it():

@@ -111,13 +111,14 @@ CORRECT = {
 FLAWED = {
     "gives up": ("3", "survivor", survivor(tries=2, pause=0), 0.25),
     "skips an order": ("3", "survivor", skips_the_failed_order, 0.5),
-    "stores another value": ("3", "survivor", survivor(value="x"), 0.5),
+    "stores another value": ("3", "survivor", survivor(value="x"), 0.25),
     "never asks again": ("3", "survivor", never_asks_again, 0),
     "routes another value": ("4", "router", router(value="y"), 0),
     "asks everybody": ("4", "router", asks_everybody, 0.5),
     "sleeps too long": ("2", "basket", sleeps_too_long, 0.5),
     "shows without storing": ("2", "basket", shows_without_storing, 0),
     "pushes twice": ("final", "payments", payments(push), 0),
+    "crashes": ("final", "payments", lambda client, numbers: client.rpush("paid", *numbers), 0),
     "never retries": ("final", "payments", payments(push, retries=False), 0.5),
 }
 

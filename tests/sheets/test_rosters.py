@@ -133,6 +133,7 @@ FOOTERS = [
     "Average,,10.5\n",
     "2 students\n",
     "Signature: ______,Date: ______\n",
+    "Approved by,J. Smith\n",
     "Instructor:,Dr. Kay\n",
     "Printed on 2026-10-01\nPage 1 of 1\n",
     "教师签名,日期\n",

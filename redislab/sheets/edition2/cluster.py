@@ -7,8 +7,6 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
-import redis
-
 from redislab.cluster.slots import key_slot
 from redislab.labs.cluster import ClusterLab
 from redislab.sheets import cluster as first
@@ -112,12 +110,9 @@ router = replace(first.router, trial=_router_trial)
 
 
 def _partial_trial(numbers: Numbers, answer: str) -> Verdict:
-    try:
-        config = directives(answer)
-        settings = scoring.settings_of(config)
-        coverage = _coverage_requirement(settings["cluster-require-full-coverage"])
-    except (*scoring.START_ERRORS, redis.RedisError) as error:
-        return scoring.not_started("Redis", error)
+    config = directives(answer)
+    settings = scoring.settings_of(config)
+    coverage = _coverage_requirement(settings["cluster-require-full-coverage"])
     timeout, wanted = int(settings["cluster-node-timeout"]), round(numbers["patience"] * 1000)
     requirements = [
         Requirement(settings["cluster-enabled"] == "yes", "Cluster mode is not enabled."),
@@ -143,4 +138,4 @@ def _coverage_requirement(setting: str) -> Requirement:
     return Requirement(reply == "OK", f"After one node died, another one replied: {reply}.")
 
 
-partial = replace(first.partial, trial=_partial_trial)
+partial = replace(first.partial, trial=scoring.forgiving("Redis", _partial_trial))

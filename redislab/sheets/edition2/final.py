@@ -6,7 +6,6 @@ from collections.abc import Callable
 from dataclasses import replace
 from typing import Any
 
-import redis
 from redis.backoff import NoBackoff
 from redis.retry import Retry
 
@@ -44,7 +43,7 @@ def _payments_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict
         return Verdict(0.0, "A payment was recorded twice.")
     outcome = f"{len(found)} of {len(wanted)} payments were recorded. {failure}".strip()
     if len(found) < len(wanted) or failure:
-        survived = any(number in found for number in wanted[numbers["_silent"] :])
+        survived = not failure and any(number in found for number in wanted[numbers["_silent"] :])
         return Verdict(0.5 if survived else 0.0, outcome)
     if len(recorded) > len(wanted):
         return Verdict(0.5, 'All payments were recorded, but "paid" has other entries too.')
@@ -89,19 +88,23 @@ def _durable(numbers: Numbers) -> Solved:
 
 
 def _durable_trial(numbers: Numbers, answer: str) -> Verdict:
-    try:
-        config = directives(answer)
-        unlimited = scoring.without_login(config) | {"maxmemory": "0"}
-        requirements = [
-            scoring.password_requirement(config, numbers["password"]),
-            scoring.memory_requirement(scoring.settings_of(config), numbers["megabytes"], "MB"),
-            _survival(unlimited, "a crash of the process", SingleLab.kill),
-            # With the log turned on, so that this requirement does not depend on the previous one.
-            _survival(unlimited | {"appendonly": "yes"}, "a power failure", _cut_power),
-        ]
-    except (*scoring.START_ERRORS, redis.RedisError) as error:
-        return scoring.not_started("Redis", error)
+    config = directives(answer)
+    unlimited = scoring.without_login(config) | {"maxmemory": "0"}
+    requirements = [
+        scoring.password_requirement(config, numbers["password"]),
+        _limit_requirement(scoring.settings_of(config), numbers["megabytes"]),
+        _survival(unlimited, "a crash of the process", SingleLab.kill),
+        # With the log turned on, so that this requirement does not depend on the previous one.
+        _survival(unlimited | {"appendonly": "yes"}, "a power failure", _cut_power),
+    ]
     return scoring.score(requirements, "Every acknowledged order survived both kinds of failure.")
+
+
+def _limit_requirement(settings: dict[str, str], megabytes: int) -> Requirement:
+    policy = settings["maxmemory-policy"]
+    if policy.startswith("allkeys"):
+        return Requirement(False, f"When memory is full, {policy} evicts acknowledged orders.")
+    return scoring.memory_requirement(settings, megabytes, "MB")
 
 
 def _cut_power(lab: SingleLab) -> None:
@@ -128,4 +131,9 @@ def _survival(
     return Requirement(True, "")
 
 
-durable = replace(first.durable, numbers=_durable_numbers, solve=_durable, trial=_durable_trial)
+durable = replace(
+    first.durable,
+    numbers=_durable_numbers,
+    solve=_durable,
+    trial=scoring.forgiving("Redis", _durable_trial),
+)

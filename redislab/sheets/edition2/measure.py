@@ -27,15 +27,12 @@ def _cache_numbers(draw: Draw) -> Numbers:
 
 
 def _cache_trial(numbers: Numbers, answer: str) -> Verdict:
-    try:
-        config = directives(answer)
-        requirements = [
-            scoring.password_requirement(config, numbers["password"]),
-            scoring.memory_requirement(scoring.settings_of(config), numbers["megabytes"], "MB"),
-            _eviction_requirement(scoring.without_login(config) | {"maxmemory": "2mb"}),
-        ]
-    except (*scoring.START_ERRORS, redis.RedisError) as error:
-        return scoring.not_started("Redis", error)
+    config = directives(answer)
+    requirements = [
+        scoring.password_requirement(config, numbers["password"]),
+        scoring.memory_requirement(scoring.settings_of(config), numbers["megabytes"], "MB"),
+        _eviction_requirement(scoring.without_login(config) | {"maxmemory": "2mb"}),
+    ]
     return scoring.score(requirements, "The server evicted the least recently read pages.")
 
 
@@ -59,4 +56,4 @@ def _eviction_requirement(config: dict[str, Any]) -> Requirement:
     return Requirement(not kept_old, "The server keeps pages that nobody has read for a long time.")
 
 
-cache = replace(first.cache, numbers=_cache_numbers, trial=_cache_trial)
+cache = replace(first.cache, numbers=_cache_numbers, trial=scoring.forgiving("Redis", _cache_trial))

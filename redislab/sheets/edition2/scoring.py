@@ -2,19 +2,25 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from typing import Any
 
+import redis
+
 from redislab.labs.single import SingleLab
+from redislab.ring.proxy.conf import ConfError
 from redislab.server.configuration.file import StartupExit
 from redislab.sheets.configs import in_a_line
-from redislab.sheets.questions import Verdict
+from redislab.sheets.questions import Numbers, Verdict
 from redislab.worlds.base import WorldError
 
-START_ERRORS = (StartupExit, WorldError, ValueError)
-"""What a lab raises for a configuration that its node refuses."""
+Trial = Callable[[Numbers, str], Verdict]
 
+_START_ERRORS = (StartupExit, WorldError, ConfError, ValueError, redis.RedisError)
+_LINES_MAX = 30  # each one that is left out costs a trial
+_SHARE_OF_REPAIRED = 0.8  # of a file that is right except for an extra line that stops the program
 _LOGIN = ("requirepass", "user")
 
 
@@ -46,16 +52,38 @@ def score(requirements: Sequence[Requirement], success: str) -> Verdict:
     return Verdict(sum(each.is_met for each in requirements) / len(requirements), problems)
 
 
-def not_started(program: str, error: BaseException) -> Verdict:
-    """Return the verdict for a file that a program refuses."""
-    return Verdict(0.0, f"{program} does not start with this file: {in_a_line(error)}")
+def forgiving(program: str, trial: Trial) -> Trial:
+    """Wrap the trial of a file, so that one line that the program refuses costs only that line.
+
+    Args:
+        program: its name, for the message.
+        trial: raises one of `_START_ERRORS` if the program refuses the file.
+    """
+
+    def judge(numbers: Numbers, answer: str) -> Verdict:
+        try:
+            return trial(numbers, answer)
+        except _START_ERRORS as error:
+            refusal = f"{program} does not start with this file: {in_a_line(error)}"
+        lines = answer.splitlines()
+        directives = [at for at, line in enumerate(lines) if line.strip()[:1] not in {"", "#"}]
+        for at in reversed(directives[:_LINES_MAX]):
+            with suppress(*_START_ERRORS):
+                rest = trial(numbers, "\n".join(lines[:at] + lines[at + 1 :]) + "\n")
+                words = f"{refusal} It was graded without the line {lines[at].strip()[:80]!r}."
+                if rest.share == 1:
+                    return Verdict(_SHARE_OF_REPAIRED, words)
+                return Verdict(rest.share, f"{words} {rest.words}")
+        return Verdict(0.0, refusal)
+
+    return judge
 
 
 def settings_of(config: Mapping[str, Any]) -> dict[str, str]:
     """Start a server with these directives, and return its settings as CONFIG GET reports them.
 
     Raises:
-        StartupExit: The server refuses them. The other `START_ERRORS` are possible too.
+        StartupExit: The server refuses them.
     """
     with SingleLab(config=without_login(config)) as lab:
         settings: Any = lab.client(decode_responses=True).config_get("*")

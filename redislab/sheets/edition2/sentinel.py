@@ -5,8 +5,6 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-import redis
-
 from redislab.labs.replication import ReplicationLab
 from redislab.labs.sentinel import SentinelLab
 from redislab.sheets import sentinel as first
@@ -111,22 +109,22 @@ def _watcher_trial(numbers: Numbers, answer: str) -> Verdict:
     timeout_ms = round(numbers["patience"] * 1000)
     config = {"requirepass": password}
     with ReplicationLab(seed=numbers["_seed"], replicas=1, config=config) as lab:
-        try:
-            lab.place.start(NodeSpec("watcher", directives(answer), program="sentinel"))
-            lab.run_for(2.0)
-            client: Any = lab.place.client("watcher", OBSERVER, decode_responses=True)
-            masters = client.sentinel_masters()
-        except scoring.START_ERRORS as error:
-            return scoring.not_started("Sentinel", error)
-        except redis.RedisError as error:
-            return Verdict(0.0, f"Sentinel refuses the command SENTINEL MASTERS: {error}")
+        lab.place.start(NodeSpec("watcher", directives(answer), program="sentinel"))
+        lab.run_for(2.0)
+        client: Any = lab.place.client("watcher", OBSERVER, decode_responses=True)
+        masters = client.sentinel_masters()
     masters = {name: each for name, each in masters.items() if each["port"] == 6379}
     if not masters:
         return Verdict(0.0, "Sentinel does not monitor the master at 127.0.0.1, port 6379.")
     master = masters.get(service) or next(iter(masters.values()))
     timeout, quorum = master["down-after-milliseconds"], master["quorum"]
     requirements = [
-        Requirement(service in masters, f"The master is not named {service}.", is_personal=True),
+        Requirement(
+            service in masters and quorum == 2,
+            f"Sentinel monitors {master['name']} with a quorum of {quorum}; it must be {service}"
+            " with a quorum of 2.",
+            is_personal=True,
+        ),
         Requirement(
             master["num-slaves"] == 1,
             "Sentinel cannot log in to the master, so it finds no replica to promote.",
@@ -137,9 +135,8 @@ def _watcher_trial(numbers: Numbers, answer: str) -> Verdict:
             f"The master counts as down after {timeout} ms; it must be {timeout_ms} ms.",
             is_personal=True,
         ),
-        Requirement(quorum == 2, f"The quorum is {quorum}, but two of three Sentinels must agree."),
     ]
     return scoring.score(requirements, "Sentinel logged in to the master and found its replica.")
 
 
-watcher = replace(first.watcher, trial=_watcher_trial)
+watcher = replace(first.watcher, trial=scoring.forgiving("Sentinel", _watcher_trial))

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import replace
 from typing import Any
 
@@ -9,7 +10,6 @@ import redis
 
 from redislab.labs.ring import RingLab
 from redislab.ring import Ring
-from redislab.ring.proxy.conf import ConfError
 from redislab.sheets import shard as first
 from redislab.sheets.edition2 import scoring
 from redislab.sheets.edition2.scoring import Requirement
@@ -55,12 +55,12 @@ owner = replace(first.owner, numbers=_owner_numbers)
 
 def _pool_trial(numbers: Numbers, answer: str) -> Verdict:
     service, timeout = numbers["service"], numbers["timeout"]
+    speaks_redis = re.search(r"\bredis\s*:", re.sub(r"#.*", "", answer)) is not None
+    if not speaks_redis:  # add the line, so that the other requirements can be tested
+        answer = re.sub(r"(?m)^( +)servers *:", r"\1redis: true\n\g<0>", answer)
     with RingLab(shards=3, seed=numbers["_seed"]) as lab:
-        try:
-            name, spec = proxy_spec(answer, service)
-            lab.place.start(spec)
-        except (*scoring.START_ERRORS, ConfError, AttributeError, TypeError) as error:
-            return scoring.not_started("The proxy", error)
+        name, spec = proxy_spec(answer, service)
+        lab.place.start(spec)
         client = lab.place.client(spec.name, CLIENT, **CLIENT_OPTIONS)
         try:
             homes = keys_by_user(lab, client)
@@ -69,7 +69,10 @@ def _pool_trial(numbers: Numbers, answer: str) -> Verdict:
         waited_ms, recovered = _hang_a_server(lab, client)
     requirements = [
         Requirement(name == service, f"The pool is not named {service}.", is_personal=True),
-        Requirement(len(set().union(*homes.values())) == 3, "Not all three servers got keys."),
+        Requirement(
+            speaks_redis and len(set().union(*homes.values())) == 3,
+            "Not all three servers got keys." if speaks_redis else "The pool lacks redis: true.",
+        ),
         Requirement(
             all(len(servers) == 1 for servers in homes.values()),
             "The keys of one user ended up on different servers.",
@@ -99,4 +102,4 @@ def _hang_a_server(lab: RingLab, client: Any) -> tuple[float, bool]:
     return waited, False
 
 
-pool = replace(first.pool, trial=_pool_trial)
+pool = replace(first.pool, trial=scoring.forgiving("The proxy", _pool_trial))

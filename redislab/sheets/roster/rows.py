@@ -17,6 +17,7 @@ from redislab.sheets.roster.table import Row
 _LABELS = words(
     "total, totals, subtotal, grand total, sum, average, class average, overall average, avg, mean,"
     "median, maximum, minimum, count, students, total students, number of students, date, signed,"
+    "professor, tutor, teaching assistant, course coordinator, head of department, dean, registrar,"
     "instructor, teacher, lecturer, examiner, end of list, end of report, summe, gesamt, insgesamt,"
     "anzahl, durchschnitt, mittelwert, datum, ort datum, moyenne, promedio, totale, totaal, firma,"
     "итого, всего, подпись, 平均, 平均分, 日期, 备注, 人数, 합계"
@@ -24,7 +25,7 @@ _LABELS = words(
 _LABEL_MARKS = re.compile(
     r"[:\uff1a]|_{3}|\.{4}|^[-=*]{3}|^# |signature|unterschrift|签字|签名|簽名|署名|合计|合計|总计"
     r"|^共 ?\d|^(page|seite) \d|^(printed|generated|exported|downloaded|total) "
-    r"|^\w+ed by |^\d+ (students|participants|records|rows|studierende|teilnehmer)"
+    r"|^\w+ed (by|on)\b|^\d+ (students|participants|records|rows|studierende|teilnehmer)"
 )
 _KINDS = {
     "date": r"\d{4}[-/.]\d\d?[-/.]\d\d?( .*)?|\d\d?[-/.]\d\d?[-/.](\d\d|\d{4})( .*)?",
