@@ -21,7 +21,7 @@ body { font: 11pt/1.45 "Source Serif 4", Georgia, serif; max-width: 46rem; margi
 h1 { font-size: 1.5rem; margin: 0 0 .5rem } h2 { font-size: 1.15rem; break-after: avoid }
 code, pre { font: .85em/1.4 "JetBrains Mono", Consolas, monospace }
 pre { border: 1px solid #bbb; padding: .4rem .6rem; white-space: pre-wrap; overflow-wrap: anywhere }
-pre, li, blockquote { break-inside: avoid }
+pre, ul, blockquote { break-inside: avoid }
 .who { display: flex; justify-content: space-between; border-bottom: 1px solid; margin: 0 0 1rem }
 .name { display: flex; gap: .5rem; margin: 1.6rem 0 }
 .name span { flex: 1; border-bottom: 1px solid }
