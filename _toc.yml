@@ -42,6 +42,7 @@ parts:
   - caption: Practice and teach
     chapters:
       - file: book/exercise-sheets
+      - file: book/solve-a-sheet
       - file: book/instructors
   - caption: Look things up
     chapters:

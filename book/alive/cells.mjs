@@ -1,5 +1,6 @@
 // Runs the cells of a lesson in the page's worker, in their order, and lets a reader change them.
-// `cells.js` puts the buttons there, and loads this when one of them is pressed.
+// `cells.js` puts the buttons there, and loads this when one of them is pressed. `sheet-runner.mjs` uses it for
+// the cells of an exercise sheet.
 
 import { OutputArea } from "./outputs.mjs";
 import { plan } from "./plan.mjs";
@@ -24,9 +25,12 @@ const asked = new Map(); // questions about code whose answers are on their way
  */
 export function begin(found, address, module, page) {
   [about, base, labs, lesson] = [found, address, module, page];
-  for (const cell of lesson.cells) {
-    cell.output = new OutputArea(cell.element, cell.original, { base, showView: labs.show });
-  }
+  lesson.cells.forEach(addOutput);
+}
+
+/** Give a cell its `output`. A cell that joins the page after `begin` needs this. */
+export function addOutput(cell) {
+  cell.output = new OutputArea(cell.element, cell.original, { base, showView: labs.show });
 }
 
 // ---- talking to Python -----------------------------------------------------------------------
@@ -59,7 +63,7 @@ function hear(message) {
 }
 
 // The answer has the type "failed" if there is none.
-const question = (request) => new Promise((resolve) => {
+export const question = (request) => new Promise((resolve) => {
   asked.set(questions += 1, resolve);
   send({ ...request, number: questions });
 });
@@ -77,15 +81,14 @@ function forget() {
 /**
  * Run a cell, and before it what it builds on. say(text, share) shows the progress.
  *
- * Returns the cell that failed, or null.
+ * choose(cell) resolves to {restart, before}, as in plan.mjs. Returns the cell that failed, or null.
  */
-export async function run(cell, say) {
+export async function run(cell, say, choose = inLessonOrder) {
   isStopped = false;
   report = say;
   try {
-    const required = await prerequisites(cell);
+    const { restart, before } = await choose(cell);
     if (isStopped) return null;
-    const { restart, before } = plan(cell, required, history);
     if (restart) {
       history.clear();
       send({ do: "restart" });
@@ -102,6 +105,10 @@ export async function run(cell, say) {
   } finally {
     report = () => {};
   }
+}
+
+async function inLessonOrder(cell) {
+  return plan(cell, await prerequisites(cell), history);
 }
 
 // The book's cells build on all above them, as in the notebook. A reader's answer only waits for those it uses.
@@ -168,7 +175,7 @@ export async function change(cell, place, changed, runs) {
   const { edit } = await editor;
   return edit(place, {
     text: cell.code,
-    label: `Code of cell ${cell.number}. Escape and then Tab leaves it.`,
+    label: `${cell.label ?? `Code of cell ${cell.number}`}. Escape and then Tab leaves it.`,
     changed,
     run: runs,
     names: async (before) => ({ names: [], ...(await question({ do: "complete", before })) }),

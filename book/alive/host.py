@@ -224,3 +224,51 @@ def name_needs(message: Message) -> None:
 
     found = needed(message["source"], message["before"])
     say(type="needs", view="cells", number=message["number"], cells=found)
+
+
+# -- exercise sheets -----------------------------------------------------------------------------
+
+
+def _reply(message: Message, **fields: Any) -> None:
+    say(type="reply", view="cells", number=message["number"], **fields)
+
+
+@request("open sheet")
+def open_sheet(message: Message) -> None:
+    """Forget the variables of the previous sheet, and reply when Python is ready: {"number"}."""
+    import redislab.sheets  # noqa: F401 - now, while the student reads
+
+    notebook().restart()
+    _reply(message)
+
+
+@request("prepare cell")
+def prepare_sheet_cell(message: Message) -> None:
+    """Reply with what has to run before a sheet's cell: {"source", "before", "answer", "number"}.
+
+    "answer" names the variable that the cell has to set. Its old value is dropped, so that a check
+    cannot pass on an answer that is no longer in the notebook.
+    """
+    from book.alive.syntax import defining
+
+    names = notebook().names
+    names.pop(message["answer"], None)
+    cells = defining(message["source"], message["before"], names.keys())
+    _reply(message, cells=cells, setup="sheet" not in names)
+
+
+@request("practice sheet")
+def make_practice_sheet(message: Message) -> None:
+    """Reply with a new practice notebook: {"sheet", "template", "number"}."""
+    from book.alive.practice import practice_sheet
+
+    _reply(message, notebook=practice_sheet(message["sheet"], message["template"]))
+
+
+@request("practice solution")
+def show_practice_solution(message: Message) -> None:
+    """Reply with a solution in Markdown: {"sheet", "edition", "seed", "question", "number"}."""
+    from book.alive.practice import solution
+
+    text = solution(message["sheet"], message["edition"], message["seed"], message["question"])
+    _reply(message, text=text)

@@ -6,6 +6,7 @@ import ast
 import builtins
 import codeop
 from collections.abc import Sequence
+from collections.abc import Set as AbstractSet
 from typing import NamedTuple
 
 
@@ -53,6 +54,23 @@ def needed(source: str, before: Sequence[str]) -> list[int]:
         if wanted & (names.bound | (names.read - fixed)):
             chosen.append(at)
             wanted = wanted | names.read
+    return chosen[::-1]
+
+
+def defining(source: str, before: Sequence[str], defined: AbstractSet[str]) -> list[int]:
+    """Return which of the cells before one must run so that the names that it reads exist.
+
+    For each name that is not yet defined, this is the nearest cell that binds it, and the cells
+    that this one needs in turn.
+    """
+    names = _mentions(source)
+    missing = names.read - names.bound - defined
+    chosen = []
+    for at in reversed(range(len(before))):
+        names = _mentions(before[at])
+        if missing & names.bound:
+            chosen.append(at)
+            missing = (missing | names.read) - names.bound - defined
     return chosen[::-1]
 
 

@@ -51,7 +51,8 @@ def make(root: Path) -> Path:
     first = json.dumps(first_lab(root / "_build"))
     source = _zip(bundle.own_files(root))
     texts = [file.read_bytes() for file in sorted(ours.iterdir()) if file.is_file()]
-    folder = built / f"site-{_digest(source, first.encode(), *texts, *_recipe())}"
+    templates = bundle.sheet_templates()
+    folder = built / f"site-{_digest(source, first.encode(), templates, *texts, *_recipe())}"
     if (folder / LIST).exists():
         return folder
     built.mkdir(parents=True, exist_ok=True)
@@ -127,6 +128,8 @@ def _lay_out(ours: Path, built: Path, python: Path, folder: Path) -> None:
     about = {
         "page": put("page", (ours / "page.mjs").read_bytes(), "js"),
         "worker": put("worker", (ours / "worker.mjs").read_bytes(), "js"),
+        "sheetStyle": put("sheet", (ours / "sheet.css").read_bytes(), "css"),
+        "sheetTemplates": put("sheet-templates", bundle.sheet_templates(), "json"),
         "files": files,
         "sizes": sizes,
         "versions": {name: metadata.version(name) for name in bundle.library_distributions()},

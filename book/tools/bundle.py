@@ -5,8 +5,11 @@ installed metadata, evaluated for Pyodide, and each one brings the files that it
 
 There are three parts, because readers need them at different times: the libraries that redislab
 requires, redislab itself, and the chart library, which is fetched when a cell first imports it.
+The templates of practice sheets are a file of their own, which only the page for sheets fetches.
 """
 
+import json
+import re
 from collections.abc import Iterable, Iterator
 from importlib import metadata
 from pathlib import Path
@@ -14,6 +17,8 @@ from pathlib import Path
 from packaging.requirements import Requirement
 
 import redislab
+from redislab.sheets import notebooks
+from redislab.sheets.catalog import SHEETS
 
 CHARTS = "plotly"
 LESSON_FILES = "notebooks"
@@ -34,6 +39,7 @@ PYODIDE = {
 # type stubs are large, and Python in a page has no use for them.
 _UNUSABLE = (".so", ".pyd", ".dylib", ".pyc", ".pyi", ".js", ".map", ".csv.gz", ".geojson.gz")
 _GENERATED = {"__pycache__", "node_modules", ".ipynb_checkpoints"}
+_FOR_GRADERS = re.compile(r"(?ms)^[ \t]*### BEGIN (SOLUTION|HIDDEN TESTS)\n.*?### END \1\n?")
 
 
 def distributions() -> list[str]:
@@ -84,6 +90,23 @@ def own_files(root: Path) -> dict[str, bytes]:
     # A ZIP file without directory entries cannot hold namespace packages.
     packages = {"book/__init__.py": b"", "book/alive/__init__.py": b""}
     return packages | {name.as_posix(): path.read_bytes() for name, path in paths.items()}
+
+
+def sheet_templates() -> bytes:
+    """Return, as JSON, each exercise sheet's name, title and source without its solutions.
+
+    The solutions are code that works for any student's numbers, so they stay off the website.
+    """
+    templates = []
+    for entry in SHEETS.values():
+        source = notebooks.source(entry)
+        for cell in source["cells"]:
+            text = _FOR_GRADERS.sub("", notebooks.text_of(cell))
+            # Python in a page has no `_config.yml` to look the address up in.
+            cell["source"] = text.replace("REPOSITORY_ADDRESS", notebooks.repository())
+        title = f"{entry.label}: {entry.title}"
+        templates.append({"name": entry.name, "title": title, "template": source})
+    return json.dumps(templates, separators=(",", ":")).encode()
 
 
 def _walk(folder: Path) -> Iterator[Path]:

@@ -90,6 +90,7 @@ def sections(root: Path) -> list[Section]:
     catalog = Catalog(root)
     packages = {name: catalog.npm_package(name) for name in catalog.npm_packages()}
     pyodide = packages.pop("pyodide")
+    markdown = [packages.pop(name) for name in ("marked", "dompurify")]
     return [
         Section(
             "Python in your browser",
@@ -109,6 +110,11 @@ def sections(root: Path) -> list[Section]:
             "You edit cells in [CodeMirror](https://codemirror.net/), which consists of these"
             " packages.",
             list(packages.values()),
+        ),
+        Section(
+            "Exercise sheets",
+            "These packages render the text of a sheet that you open, and keep scripts out of it.",
+            markdown,
         ),
         Section(
             "Pages and charts",

@@ -16,7 +16,7 @@ _IMPORT = re.compile(r"""(?m)^((?:import|export)\b[^'"]*\bfrom )['"]([^'"]+)['"]
 
 
 def lay_out(ours: Path, node_modules: Path, put: Put) -> dict[str, str]:
-    """Write the files, and return their names for the pages: `cells` and `editor`.
+    """Write the files, and return their names for the pages: `cells`, `editor` and `sheet`.
 
     `put` takes the beginning of a file's name, its content and its ending, and returns its name.
     """
@@ -34,7 +34,7 @@ def lay_out(ours: Path, node_modules: Path, put: Put) -> dict[str, str]:
             laid[name] = put(stem, text.encode(), "js")
         return laid[name]
 
-    return {name: module(f"./{name}.mjs") for name in ("cells", "editor")}
+    return {name: module(f"./{name}.mjs") for name in ("cells", "editor", "sheet")}
 
 
 def _with_files(text: str, module: Callable[[str], str]) -> str:

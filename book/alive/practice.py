@@ -1,0 +1,55 @@
+"""Make practice sheets in the page's worker, and show their solutions.
+
+A practice sheet has a random seed instead of one that comes from a course key. The seed's prefix
+marks it, so editing the name on a graded sheet does not make the page solve that sheet.
+"""
+
+from __future__ import annotations
+
+import secrets
+import tempfile
+from pathlib import Path
+from typing import Any
+
+from redislab.sheets import notebooks
+from redislab.sheets.forms import Program
+from redislab.sheets.sheet import Sheet
+
+STUDENT = "practice"
+SEED_PREFIX = "practice-"
+NOTICE = (
+    "**This is a practice sheet.** Its numbers are random, so it earns no points in a course."
+    " Don't hand it in instead of the sheet that you were given."
+)
+
+
+def practice_sheet(name: str, template: notebooks.Notebook) -> notebooks.Notebook:
+    """Return a sheet with new random numbers, made from the template that the website serves."""
+    sheet = Sheet(name, student=STUDENT, seed=SEED_PREFIX + secrets.token_hex(8))
+    # The bundle has no sources of sheets, because every lesson would download them.
+    original = notebooks.folder
+    with tempfile.TemporaryDirectory() as folder:
+        path = Path(folder, f"{sheet.entry.file}.ipynb")
+        path.write_text(notebooks.dumps(template), encoding="utf-8")
+        notebooks.folder = lambda: path.parent
+        try:
+            made = notebooks.for_student(sheet.entry, sheet)
+        finally:
+            notebooks.folder = original
+    notice: dict[str, Any] = {"cell_type": "markdown", "id": "practice", "metadata": {}}
+    made["cells"].insert(1, notice | {"source": [NOTICE]})
+    return made
+
+
+def solution(name: str, edition: int | None, seed: str, question: str) -> str:
+    """Return the solution of a practice sheet's question in Markdown.
+
+    A function is only described, since the same code would solve everybody's graded sheet.
+    """
+    if not seed.startswith(SEED_PREFIX):
+        return "Only practice sheets show their solutions."
+    sheet = Sheet(name, student=STUDENT, seed=seed, edition=edition)
+    form, solved = sheet.question(question).form, sheet.solved(question)
+    if isinstance(form, Program):
+        return f"**What a solution does:** {solved.why}"
+    return f"**Solution:**\n\n```text\n{form.show(solved.answer).strip()}\n```\n\n{solved.why}"

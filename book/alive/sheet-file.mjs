@@ -1,0 +1,192 @@
+// Reads the notebook of an exercise sheet from a file, finds its questions, and writes it back.
+// A file may come from anywhere, so nothing about its content is assumed.
+
+/**
+ * @typedef {object} NotebookCell
+ * @property {string} cell_type
+ * @property {string[]} source
+ * @property {Record<string, any>} metadata
+ * @property {string} [id]
+ * @property {unknown[]} [outputs]
+ * @property {null} [execution_count]
+ * @property {unknown} [attachments]
+ */
+
+/** @typedef {{cells: NotebookCell[], metadata: Record<string, any>, nbformat: 4, nbformat_minor: number}} Notebook */
+/** @typedef {{sheet: string, edition: number | null, student: string, seed: string}} Identity */
+
+const MEGABYTES_MAX = 20;
+const CELLS_MAX = 500;
+const CELL_CHARACTERS_MAX = 200_000;
+const WANTED = "Open the .ipynb file that your instructor gave you.";
+const MAKES_SHEET = /^sheet\s*=\s*Sheet\(\s*["']([^"']+)["']/m;
+
+/** A file cannot be opened as a sheet. The message completes a sentence that begins with the file's name. */
+export class FileError extends Error {}
+
+/** @param {unknown} value @returns {value is Record<string, any>} */
+const isObject = (value) => typeof value === "object" && value !== null && !Array.isArray(value);
+
+/** Split a text as notebooks store it. @param {string} text */
+export const linesOf = (text) => text.split(/(?<=\n)/).filter(Boolean);
+
+/** @param {NotebookCell} cell */
+export const textOf = (cell) => cell.source.join("");
+
+/** @param {NotebookCell} cell @param {string} tag */
+export const hasTag = ({ metadata: { tags } }, tag) => Array.isArray(tags) && tags.includes(tag);
+
+/** @param {Identity} identity */
+export const isPractice = ({ seed }) => seed.startsWith("practice-"); // as in practice.py
+
+/**
+ * Read a file. Throws a FileError if it is not the notebook of a sheet.
+ * @param {File} file
+ * @returns {Promise<Notebook>}
+ */
+export async function readSheet(file) {
+  if (file.size > MEGABYTES_MAX * 1e6) {
+    throw new FileError(`is too large: it has ${Math.ceil(file.size / 1e6)} MB, and the limit is ${MEGABYTES_MAX} MB.`);
+  }
+  const content = await file.arrayBuffer().catch(() => {
+    throw new FileError(`could not be read. It may be a folder. ${WANTED}`);
+  });
+  const text = decode(new Uint8Array(content)).trim();
+  if (!text) throw new FileError("is empty. Download it again.");
+  if (text.startsWith("%PDF")) throw new FileError(`is a PDF, not a notebook. ${WANTED}`);
+  if (text.startsWith("PK\x03\x04")) throw new FileError("is a zip file. Unpack it, and open the .ipynb file inside.");
+  if (text.startsWith("<")) throw new FileError(`is a web page, not a notebook. ${WANTED}`);
+  if (!text.startsWith("{")) throw new FileError(`is not a notebook. ${WANTED}`);
+  let parsed;
+  try {
+    parsed = JSON.parse(text);
+  } catch {
+    throw new FileError(`is damaged: ${text.endsWith("}") ? "it is not valid JSON" : "it ends too early"}. Download it again.`);
+  }
+  return asSheet(parsed);
+}
+
+/** Decode a file, whichever editor has saved it. @param {Uint8Array} bytes */
+function decode(bytes) {
+  if (bytes[0] === 0xff && bytes[1] === 0xfe) return new TextDecoder("utf-16le").decode(bytes);
+  if (bytes[0] === 0xfe && bytes[1] === 0xff) return new TextDecoder("utf-16be").decode(bytes);
+  try {
+    return new TextDecoder("utf-8", { fatal: true }).decode(bytes);
+  } catch {
+    return new TextDecoder("windows-1252").decode(bytes);
+  }
+}
+
+/**
+ * Validate parsed JSON, and return it without outputs. Throws a FileError.
+ * @param {any} parsed
+ * @returns {Notebook}
+ */
+export function asSheet(parsed) {
+  if (!isObject(parsed) || !("cells" in parsed || "nbformat" in parsed)) throw new FileError(`is not a notebook. ${WANTED}`);
+  if (parsed.nbformat !== 4) throw new FileError("is not in version 4 of the notebook format. Save it with Jupyter, and try again.");
+  if (!Array.isArray(parsed.cells)) throw new FileError("is damaged: it has no list of cells. Download it again.");
+  if (parsed.cells.length > CELLS_MAX) throw new FileError(`is too large: it has more than ${CELLS_MAX} cells.`);
+  /** @type {Notebook} */
+  const notebook = {
+    cells: parsed.cells.map(asCell),
+    metadata: isObject(parsed.metadata) ? parsed.metadata : {},
+    nbformat: 4,
+    nbformat_minor: Number.isInteger(parsed.nbformat_minor) ? parsed.nbformat_minor : 4,
+  };
+  if (notebook.cells.some(makesSheet)) return notebook;
+  const about = notebook.metadata.redislab;
+  if (about?.sheet) throw new FileError("has lost the cell that begins with “sheet = Sheet(”. Download it again, and copy your answers over.");
+  throw new FileError(`is ${about?.worlds ? "a lesson" : "a notebook"}, not an exercise sheet. ${WANTED}`);
+}
+
+/** @param {any} cell @param {number} at @returns {NotebookCell} */
+function asCell(cell, at) {
+  const parts = isObject(cell) ? [cell.source].flat() : [null];
+  if (!parts.every((part) => typeof part === "string") || !["code", "markdown", "raw"].includes(cell.cell_type)) {
+    throw new FileError(`is damaged: cell ${at + 1} is neither text nor code. Download it again.`);
+  }
+  const text = parts.join("").replaceAll("\r\n", "\n");
+  if (text.length > CELL_CHARACTERS_MAX) {
+    throw new FileError(`is too large: cell ${at + 1} has more than ${CELL_CHARACTERS_MAX.toLocaleString("en")} characters.`);
+  }
+  const metadata = isObject(cell.metadata) ? cell.metadata : {};
+  // One wrong key in Jupyter turns an answer into Markdown, which this page could not edit.
+  if (cell.cell_type !== "code" && !metadata.nbgrader?.solution) return { ...cell, metadata, source: linesOf(text) };
+  return { ...codeCell(text), ...("id" in cell && { id: cell.id }), metadata };
+}
+
+/** @param {string} text @returns {NotebookCell} */
+const codeCell = (text) => ({ cell_type: "code", execution_count: null, metadata: {}, outputs: [], source: linesOf(text) });
+
+/** @param {NotebookCell} cell */
+const makesSheet = (cell) => cell.cell_type === "code" && MAKES_SHEET.test(textOf(cell));
+
+/** Return an empty code cell for this notebook. @param {Notebook} notebook @returns {NotebookCell} */
+export function scratchCell(notebook) {
+  const id = `scratch-${crypto.getRandomValues(new Uint32Array(1))[0].toString(16)}`;
+  return { ...codeCell(""), ...(notebook.nbformat_minor >= 5 && { id }) }; // older formats forbid ids
+}
+
+/**
+ * Return which sheet a notebook is, and whose. Some editors drop the metadata, but the code says it, too.
+ * @param {Notebook} notebook
+ * @returns {Identity}
+ */
+export function identityOf(notebook) {
+  const code = notebook.cells.filter((cell) => cell.cell_type === "code").map(textOf).join("\n");
+  /** @param {string} name @param {RegExp} pattern */
+  const find = (name, pattern) => {
+    const value = notebook.metadata.redislab?.[name];
+    return String(["string", "number"].includes(typeof value) ? value : pattern.exec(code)?.[1] ?? "");
+  };
+  return {
+    sheet: find("sheet", MAKES_SHEET),
+    edition: Number(find("edition", /\bedition\s*=\s*(\d+)/)) || null,
+    student: find("student", /^student\s*=\s*["']([^"'\n]*)["']/m),
+    seed: find("seed", /^seed\s*=\s*["']([^"'\n]*)["']/m),
+  };
+}
+
+/**
+ * @typedef {object} Role What a code cell is for.
+ * @property {"setup" | "answer" | "check" | "provided" | "scratch"} kind A provided cell came with the sheet.
+ * @property {string} question The name of the question that it answers or checks, or "".
+ */
+
+/** Return the role of each code cell. @param {Notebook} notebook @returns {Map<NotebookCell, Role>} */
+export function rolesOf(notebook) {
+  const cells = notebook.cells.filter((cell) => cell.cell_type === "code");
+  const sheet = cells.find(makesSheet);
+  const parameters = cells.find((cell) => hasTag(cell, "parameters")) ?? cells.find((cell) => /^student\s*=/m.test(textOf(cell)));
+  /** @type {Map<NotebookCell, Role>} */
+  const roles = new Map();
+  for (const cell of cells) {
+    const { nbgrader } = cell.metadata;
+    const checked = /^sheet\.check\("(\w+)", \1\)$/.exec(textOf(cell).trim())?.[1];
+    if (cell === sheet || cell === parameters) roles.set(cell, { kind: "setup", question: "" });
+    else if (nbgrader?.solution) roles.set(cell, { kind: "answer", question: String(nbgrader.grade_id) });
+    else if (checked) roles.set(cell, { kind: "check", question: checked });
+    else {
+      const isProvided = nbgrader || hasTag(cell, "screen-only") || /\bsheet\.stage\(/.test(textOf(cell));
+      roles.set(cell, { kind: isProvided ? "provided" : "scratch", question: "" });
+    }
+  }
+  const ordered = [...roles.values()];
+  for (const [at, check] of ordered.entries()) {
+    if (check.kind !== "check") continue;
+    if (ordered.some(({ kind, question }) => kind === "answer" && question === check.question)) continue;
+    // Without metadata, the answer is the cell above its check. If that is gone, the student needs a cell to write in.
+    if (ordered[at - 1]?.kind === "scratch") Object.assign(ordered[at - 1], { kind: "answer", question: check.question });
+    else Object.assign(check, { kind: "provided", question: "" });
+  }
+  return roles;
+}
+
+/** Let the browser save a notebook, formatted as Jupyter does. @param {Notebook} notebook @param {string} name */
+export function download(notebook, name) {
+  const content = new Blob([`${JSON.stringify(notebook, null, 1)}\n`], { type: "application/x-ipynb+json" });
+  const link = Object.assign(document.createElement("a"), { href: URL.createObjectURL(content), download: name });
+  link.click();
+  setTimeout(() => URL.revokeObjectURL(link.href), 60_000);
+}

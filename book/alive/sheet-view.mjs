@@ -1,0 +1,288 @@
+// Displays an open exercise sheet: its text, its cells with their buttons, and the toolbar.
+
+import { button, make, markdown, setText } from "./sheet-dom.mjs";
+import { download, hasTag, identityOf, isPractice, linesOf, rolesOf, scratchCell, textOf } from "./sheet-file.mjs";
+
+/** @typedef {import("./sheet-file.mjs").NotebookCell} NotebookCell */
+/** @typedef {import("./sheet-runner.mjs").Cell} Cell */
+/** @typedef {import("./sheet-runner.mjs").Report} Report */
+
+const IN_THE_BROWSER = `\
+The numbers on this sheet are yours alone. Put each answer in the cell below its question, and press **Run and check**.
+The check tells you whether your answer has the right form, and for some questions also whether it's right. Keep the
+names of the answer variables, because the grader looks for them.`;
+const TO_HAND_IN = "**To hand in,** press **Download**, and upload that file to your course. This page sends it nowhere.";
+const SAVED = "Your answers are saved in this browser.";
+const NOT_SAVED = "This browser could not save your work. Download the notebook before you leave this page.";
+const STOPPED = "Stopped. Your answers are still here.";
+const VERDICT = /^\w+: (not answered|wrong form|noted|right|wrong)\./m; // how `Sheet.check` begins
+
+let cellCount = 0;
+
+export class SheetView {
+  element = make("div", { className: "sheet" });
+  /** Whether there are edits that are neither saved nor downloaded. */
+  isAtRisk = false;
+  #work;
+  #identity;
+  #runner;
+  #save;
+  #status = make("span", { className: "sheet-status", role: "status" });
+  #warning = make("p", { className: "sheet-warning", role: "alert" });
+  #summary = make("div", { className: "sheet-summary", role: "status", tabIndex: -1 });
+  #stop = button("Stop", () => this.#runner.stop());
+  /** The job that is using Python. @type {Promise<void> | null} */
+  #job = null;
+  /** The cell on the page for each code cell of the notebook. @type {Map<NotebookCell, Cell>} */
+  #cells = new Map();
+
+  /**
+   * @param {import("./sheet-store.mjs").Work} work It is edited in place.
+   * @param {import("./sheet-runner.mjs").Runner} runner
+   * @param {{save: () => boolean, close: () => void}} page `save` returns whether it worked.
+   */
+  constructor(work, runner, { save, close }) {
+    this.#work = work;
+    this.#identity = identityOf(work.notebook);
+    this.#runner = runner;
+    this.#save = save;
+    this.#stop.hidden = true;
+    const name = make("strong", { className: "sheet-name" }, work.name);
+    const badge = isPractice(this.#identity) ? [make("span", { className: "sheet-badge" }, "Practice")] : [];
+    const actions = make("span", { className: "sheet-actions" },
+      this.#stop,
+      button("Check all", () => this.#checkAll()),
+      button("Download", () => this.#download(), "sheet-primary"),
+      button("Close", close));
+    this.element.append(make("div", { className: "sheet-toolbar" }, ...badge, name, actions, this.#status, this.#warning), this.#summary);
+    const roles = rolesOf(work.notebook);
+    for (const source of work.notebook.cells) {
+      const role = roles.get(source);
+      this.element.append(role ? this.#codeCell(source, role).element : this.#textCell(source));
+    }
+    this.#loadPython();
+  }
+
+  /** Save the work, and warn if that fails. */
+  save() {
+    this.isAtRisk = !this.#save();
+    setText(this.#warning, this.isAtRisk ? NOT_SAVED : "");
+    if (this.isAtRisk && this.#status.textContent === SAVED) setText(this.#status, "");
+  }
+
+  /** Stop what is running, and leave the page. */
+  async dispose() {
+    this.element.remove();
+    if (this.#job) this.#runner.stop();
+    await this.#job;
+    for (const cell of this.#cells.values()) this.#runner.remove(cell);
+  }
+
+  // ---- cells -----------------------------------------------------------------------------------
+
+  /** @param {NotebookCell} source */
+  #textCell(source) {
+    const text = textOf(source);
+    if (source.cell_type === "raw") return make("pre", {}, text);
+    if (!hasTag(source, "screen-only") || !text.includes("pip install")) return markdown(text);
+    return markdown(isPractice(this.#identity) ? IN_THE_BROWSER : `${IN_THE_BROWSER}\n\n${TO_HAND_IN}`);
+  }
+
+  /** @param {NotebookCell} source @param {Cell["role"]} role */
+  #codeCell(source, role) {
+    const code = textOf(source);
+    const input = make("div", { className: "sheet-input" }, make("pre", { tabIndex: 0 }, code));
+    const element = make("div", { className: `cell sheet-cell sheet-${role.kind}` },
+      input, make("p", { className: "lab-stale", hidden: true })); // an OutputArea puts errors before this
+    element.dataset.question = role.question;
+    const label = role.kind === "answer" ? `Your answer to ${role.question}` : "Python code";
+    /** @type {Cell} */
+    const cell = { element, number: cellCount += 1, label, code, original: code, role, refresh() {} };
+    const above = this.#work.notebook.cells.slice(0, this.#work.notebook.cells.indexOf(source));
+    this.#runner.add(cell, above.filter((one) => this.#cells.has(one)).length);
+    this.#cells.set(source, cell);
+    if (role.kind !== "setup" && role.kind !== "check") this.#makeEditable(source, cell, input);
+    return cell;
+  }
+
+  /** @param {NotebookCell} source @param {Cell} cell @param {HTMLElement} input */
+  #makeEditable(source, cell, input) {
+    const { kind, question } = cell.role;
+    const status = make("span", { role: "status" });
+    const label = kind === "answer" ? "Run and check" : "Run";
+    const start = () => this.#exclusively(status, async (report) => {
+      run.textContent = "Stop";
+      try {
+        return await this.#runAndCheck(cell, report);
+      } finally {
+        run.textContent = label;
+      }
+    });
+    const run = button(label, () => (run.textContent === label ? start() : this.#runner.stop()), "sheet-run");
+    const bar = make("div", { className: "lab-cell-bar" }, run, button("Add a scratch cell", () => this.#addScratch(source, cell)));
+    if (kind === "scratch") bar.append(button("Delete", () => this.#delete(source, cell, status)));
+    if (kind === "answer" && isPractice(this.#identity)) {
+      const solution = make("div", { className: "sheet-solution" });
+      input.after(solution);
+      bar.append(button("Show the solution", () => this.#exclusively(status, async (report) => {
+        const { text } = await this.#runner.ask({ do: "practice solution", ...this.#identity, question }, report);
+        solution.replaceChildren(markdown(text));
+        return "";
+      })));
+    }
+    bar.append(status);
+    const box = make("div", { className: "lab-editor" });
+    box.addEventListener("keydown", (event) => event.stopPropagation()); // the page has keys of its own, such as /
+    input.append(box, bar);
+    /** @param {string} code */
+    const changed = (code) => {
+      cell.code = code;
+      source.source = linesOf(code);
+      this.#checkOf(cell)?.output?.reset();
+      this.#summary.replaceChildren();
+      this.save();
+    };
+    this.#runner.edit(cell, box, changed, start).then((editor) => {
+      input.querySelector(":scope > pre")?.remove();
+      if (cell.element.contains(document.activeElement)) editor.focus();
+    }, () => setText(status, "The editor could not be loaded. Check your connection and reload the page."));
+  }
+
+  /** @param {Cell} answer */
+  #checkOf({ role: { kind, question } }) {
+    if (kind !== "answer") return undefined;
+    return this.#runner.cells.find(({ role }) => role.kind === "check" && role.question === question);
+  }
+
+  /** Insert above an answer, so that the answer can use the result, and below any other cell. */
+  #addScratch(/** @type {NotebookCell} */ beside, /** @type {Cell} */ neighbor) {
+    const { notebook } = this.#work;
+    const isAbove = neighbor.role.kind === "answer";
+    const source = scratchCell(notebook);
+    notebook.cells.splice(notebook.cells.indexOf(beside) + (isAbove ? 0 : 1), 0, source);
+    const { element } = this.#codeCell(source, { kind: "scratch", question: "" });
+    neighbor.element.insertAdjacentElement(isAbove ? "beforebegin" : "afterend", element);
+    element.querySelector("button")?.focus(); // the editor takes the focus from there
+    this.save();
+  }
+
+  /** @param {NotebookCell} source @param {Cell} cell @param {HTMLElement} status */
+  #delete(source, cell, status) {
+    if (this.#job) {
+      setText(status, "A cell is still running.");
+      return;
+    }
+    if (cell.code.trim() && !confirm("Delete this cell and its code?")) return;
+    const { cells } = this.#work.notebook;
+    cells.splice(cells.indexOf(source), 1);
+    const next = this.#runner.cells[this.#runner.cells.indexOf(cell) + 1];
+    this.#cells.delete(source);
+    this.#runner.remove(cell);
+    cell.element.remove();
+    next?.element.querySelector("button")?.focus();
+    this.save();
+  }
+
+  // ---- running ---------------------------------------------------------------------------------
+
+  /** Load Python while the student reads. This runs none of the sheet's code. */
+  async #loadPython() {
+    const report = (/** @type {string} */ text) => setText(this.#status, text);
+    report("Loading Python");
+    this.#runner.resume();
+    try {
+      await this.#runner.ask({ do: "open sheet" }, report);
+      report("Python is ready.");
+    } catch (failure) {
+      report(this.#explain(failure));
+    }
+  }
+
+  /** @param {unknown} failure */
+  #explain(failure) {
+    if (this.#runner.isStopped) return STOPPED;
+    const reason = /** @type {Error} */ (failure).message.replace(/\.$/, "");
+    return `Python failed: ${reason}. You can still edit and download your answers.`;
+  }
+
+  /**
+   * Run a job, unless another one is running.
+   * @param {HTMLElement} status Displays the job's progress, and then its result.
+   * @param {(report: Report) => Promise<string>} job
+   */
+  #exclusively(status, job) {
+    const report = (/** @type {string} */ text) => setText(status, text);
+    if (this.#job) {
+      report("Another cell is still running.");
+      return;
+    }
+    this.#runner.resume();
+    this.#stop.hidden = false;
+    report("Running");
+    this.#job = job(report).catch((failure) => this.#explain(failure)).then((result) => {
+      this.#job = null;
+      this.#stop.hidden = true;
+      for (const other of this.element.querySelectorAll(".lab-cell-bar > span")) setText(other, "");
+      setText(this.#status, this.#warning.textContent ? "" : SAVED);
+      report(this.#runner.isStopped ? STOPPED : result);
+    });
+  }
+
+  /** @param {Cell} cell @param {Report} report */
+  async #runAndCheck(cell, report) {
+    const check = this.#checkOf(cell);
+    const { code } = cell;
+    check?.output?.reset();
+    let failed = await this.#runner.run(cell, report);
+    if (check && !failed && !this.#runner.isStopped) failed = await this.#runner.run(check, report);
+    if (check && cell.code !== code) {
+      check.output?.reset();
+      return "You changed the answer while it ran. Run it again.";
+    }
+    if (!failed || failed === cell || failed === check || this.#runner.isStopped) return "";
+    failed.element.scrollIntoView({ block: "center" });
+    return "A cell above failed, so this one did not run.";
+  }
+
+  /** Do as the grader does: run all cells from the top with no variables, and only then look at the answers. */
+  #checkAll() {
+    this.#exclusively(this.#status, async (report) => {
+      this.#summary.replaceChildren();
+      await this.#runner.ask({ do: "open sheet" }, report);
+      const cells = this.#runner.cells.filter(({ role }) => role.kind !== "setup");
+      const checks = cells.filter(({ role }) => role.kind === "check");
+      const queue = [...cells.filter((cell) => !checks.includes(cell)), ...checks];
+      for (const [at, cell] of queue.entries()) {
+        const failed = await this.#runner.run(cell, () => report(`Running cell ${at + 1} of ${queue.length}`));
+        if (this.#runner.isStopped) cell.element.scrollIntoView({ block: "center" });
+        if (this.#runner.isStopped) return "";
+        if (failed?.role.kind === "setup") {
+          failed.element.scrollIntoView({ block: "center" });
+          return "The sheet's first cells failed, so nothing was checked.";
+        }
+      }
+      this.#summary.append(make("ol", {}, ...checks.map((check) => this.#summaryOf(check))));
+      this.#summary.focus();
+      return "Checked all answers. “Noted” means that an answer has the right form, but may still be wrong.";
+    });
+  }
+
+  /** @param {Cell} check */
+  #summaryOf({ element, role: { question } }) {
+    const answer = this.#runner.cells.find(({ role }) => role.kind === "answer" && role.question === question);
+    const note = element.querySelector(".cell_output > :last-child")?.textContent ?? "";
+    const state = answer?.element.querySelector(".lab-error") ? "error" : VERDICT.exec(note)?.[1] ?? "error";
+    const jump = button(question, () => {
+      answer?.element.scrollIntoView({ block: "center" });
+      answer?.element.querySelector("button")?.focus({ preventScroll: true });
+    });
+    return make("li", { className: ["right", "noted"].includes(state) ? "" : "sheet-unfinished" }, jump, `: ${state}`);
+  }
+
+  #download() {
+    const { notebook, name } = this.#work;
+    download(notebook, name);
+    this.isAtRisk = false;
+    setText(this.#status, isPractice(this.#identity) ? "Downloaded." : "Downloaded. To hand it in, upload the file to your course.");
+  }
+}

@@ -1,0 +1,209 @@
+// The page on which a student solves an exercise sheet (book/solve-a-sheet.md), which alone loads this module.
+// It opens files, makes practice sheets and lists saved work. `sheet-view.mjs` displays the open sheet.
+
+import { button, make, setText } from "./sheet-dom.mjs";
+import { asSheet, download, FileError, readSheet, textOf } from "./sheet-file.mjs";
+import { Runner } from "./sheet-runner.mjs";
+import { keyOf, list, load, openKey, remove, save, setOpenKey } from "./sheet-store.mjs";
+import { SheetView } from "./sheet-view.mjs";
+
+/** @typedef {import("./sheet-store.mjs").Work} Work */
+/** @typedef {{name: string, title: string, template: object}} Template */
+/** @typedef {{sheetStyle: string, sheetTemplates: string}} About */
+
+/**
+ * Fill the page.
+ * @param {HTMLElement} place
+ * @param {About} about What alive.json has.
+ */
+export async function start(place, about) {
+  const { address, load: loadLabs, onSmallLine } = /** @type {any} */ (window).redislabLabs; // from alive.js
+  const style = make("link", { rel: "stylesheet", href: new URL(about.sheetStyle, address).href });
+  const styled = new Promise((resolve) => { style.onload = style.onerror = resolve; });
+  document.head.append(style);
+  const [labs, response] = await Promise.all([loadLabs(about), fetch(new URL(about.sheetTemplates, address)), styled]);
+  const page = new SheetPage(place, new Runner(about, address.href, labs, onSmallLine()), await response.json());
+  const work = load(openKey());
+  if (work) await page.open(work, openKey());
+}
+
+/** @param {number} time */
+const dateOf = (time) => new Date(time).toLocaleString("en", { dateStyle: "medium", timeStyle: "short" });
+
+/** @param {Work} work */
+const contentOf = (work) => JSON.stringify(work.notebook.cells.map(textOf));
+
+class SheetPage {
+  #place;
+  #runner;
+  #start = make("div", { className: "sheet-start" });
+  #saved = make("div", { className: "sheet-saved" });
+  #notice = make("div", { className: "sheet-notice", role: "alert", tabIndex: -1 });
+  /** @type {{key: string, view: SheetView} | null} */
+  #current = null;
+  /** Settles when the previous sheet's cells have stopped. @type {Promise<void> | undefined} */
+  #closed;
+
+  /** @param {HTMLElement} place @param {Runner} runner @param {Template[]} templates */
+  constructor(place, runner, templates) {
+    this.#place = place;
+    this.#runner = runner;
+    this.#start.append(this.#filePicker(), this.#practicePicker(templates), this.#saved);
+    place.replaceChildren(this.#notice, this.#start);
+    this.#listSaved();
+    // Anywhere on the page, and before an editor sees it: the browser would leave the page to show the file.
+    for (const type of /** @type {const} */ (["dragover", "drop"])) {
+      document.addEventListener(type, (event) => {
+        if (!event.dataTransfer?.types.includes("Files")) return;
+        event.preventDefault();
+        event.stopPropagation();
+        if (type === "drop") this.#openFiles([...event.dataTransfer.files]);
+      }, true);
+    }
+    addEventListener("beforeunload", (event) => {
+      if (this.#current?.view.isAtRisk) event.preventDefault();
+    });
+    // Two tabs with one sheet would overwrite each other's answers, so the one that is not in use gives way.
+    addEventListener("storage", ({ key, newValue }) => {
+      if (key !== this.#current?.key) this.#listSaved();
+      else if (newValue === null) this.#current.view.save();
+      else {
+        this.#close();
+        this.#notify("This sheet was changed in another tab, so it was closed here. Press Continue to get the latest answers.");
+      }
+    });
+  }
+
+  /** @param {Work} work @param {string} key */
+  async open(work, key) {
+    do {
+      this.#close();
+      await this.#closed;
+    } while (this.#current); // another file was opened meanwhile
+    const close = () => {
+      if (!this.#mayClose()) return;
+      this.#close();
+      this.#start.querySelector("input")?.focus();
+    };
+    const view = new SheetView(work, this.#runner, { save: () => save(key, work), close });
+    this.#current = { key, view };
+    setOpenKey(key);
+    this.#start.hidden = true;
+    this.#place.append(view.element);
+    view.element.querySelector(/** @type {"button"} */ ("button:not([hidden])"))?.focus({ preventScroll: true });
+    return view;
+  }
+
+  #mayClose() {
+    return !this.#current?.view.isAtRisk || confirm("Your latest answers are neither saved nor downloaded. Close the sheet anyway?");
+  }
+
+  #close() {
+    if (this.#current) this.#closed = this.#current.view.dispose();
+    this.#current = null;
+    setOpenKey("");
+    this.#notice.replaceChildren();
+    this.#start.hidden = false;
+    this.#listSaved();
+  }
+
+  /** @param {string} text @param {HTMLElement[]} buttons */
+  #notify(text, ...buttons) {
+    this.#notice.replaceChildren(make("p", {}, text), ...buttons);
+    this.#notice.focus();
+  }
+
+  // ---- files -----------------------------------------------------------------------------------
+
+  #filePicker() {
+    const input = make("input", { type: "file", ariaLabel: "The notebook of your sheet" });
+    input.addEventListener("change", () => {
+      const files = [...input.files ?? []];
+      input.value = ""; // or choosing the same file again would do nothing
+      if (files.length) this.#openFiles(files);
+    });
+    return make("section", { className: "sheet-card sheet-drop" },
+      make("h2", {}, "Open your sheet"),
+      make("p", {}, "Choose the .ipynb file that your instructor gave you, or drop it on this page."),
+      input);
+  }
+
+  /** @param {File[]} files */
+  async #openFiles(files) {
+    if (files.length !== 1) {
+      this.#notify("Open one file at a time.");
+      return;
+    }
+    const [file] = files;
+    let notebook;
+    try {
+      notebook = await readSheet(file);
+    } catch (failure) {
+      if (!(failure instanceof FileError)) throw failure;
+      this.#notify(`${file.name} ${failure.message}`);
+      return;
+    }
+    if (!this.#mayClose()) return;
+    // Some platforms append an ending of their own, and Jupyter would not open that file.
+    const name = /\.ipynb$/i.test(file.name) ? file.name : `${file.name.replace(/(\.ipynb)?\.(txt|json)$/i, "")}.ipynb`;
+    const work = { name, notebook, savedAt: 0 };
+    const key = keyOf(work);
+    const useFile = async () => (await this.open(work, key)).save();
+    const saved = load(key);
+    if (!saved || contentOf(saved) === contentOf(work)) {
+      await useFile();
+      return;
+    }
+    this.#close();
+    this.#notify(
+      `This browser has other answers to this sheet than ${file.name}. They were saved on ${dateOf(saved.savedAt)}.`,
+      button("Keep the saved answers", () => this.open(load(key) ?? saved, key), "sheet-primary"),
+      button("Replace them with the file", useFile),
+      button("Download the saved answers", () => download(saved.notebook, saved.name)),
+    );
+  }
+
+  // ---- practice sheets -------------------------------------------------------------------------
+
+  /** @param {Template[]} templates */
+  #practicePicker(templates) {
+    const choice = make("select", { ariaLabel: "Sheet to practice" }, ...templates.map(({ name, title }) => new Option(title, name)));
+    const status = make("p", { className: "sheet-status", role: "status" });
+    const create = button("Make a practice sheet", async () => {
+      const { name, template } = templates[choice.selectedIndex];
+      create.disabled = true;
+      setText(status, "Making your sheet");
+      try {
+        const reply = await this.#runner.ask({ do: "practice sheet", sheet: name, template }, (text) => {
+          setText(status, text.startsWith("Loading") ? text : "Making your sheet");
+        });
+        const work = { name: `sheet-${name}-practice.ipynb`, notebook: asSheet(reply.notebook), savedAt: 0 };
+        if (!this.#current) (await this.open(work, keyOf(work))).save(); // unless a file was opened meanwhile
+        setText(status, "");
+      } catch (failure) {
+        setText(status, `The sheet could not be made: ${/** @type {Error} */ (failure).message}`);
+      }
+      create.disabled = false;
+    });
+    return make("section", { className: "sheet-card" },
+      make("h2", {}, "Practice"),
+      make("p", {}, "A practice sheet has new random numbers each time, and shows its solutions if you ask."),
+      make("div", { className: "sheet-actions" }, choice, create),
+      status);
+  }
+
+  // ---- saved work ------------------------------------------------------------------------------
+
+  #listSaved() {
+    const rows = list().map(({ key, work }) => make("li", {},
+      make("span", {}, make("strong", {}, work.name), ` ${dateOf(work.savedAt)}`),
+      make("span", { className: "sheet-actions" },
+        button("Continue", () => this.open(load(key) ?? work, key)),
+        button("Remove", () => {
+          if (!confirm(`Remove ${work.name} and its answers from this browser?`)) return;
+          remove(key);
+          this.#listSaved();
+        }))));
+    this.#saved.replaceChildren(...(rows.length ? [make("h2", {}, "Saved in this browser"), make("ul", {}, ...rows)] : []));
+  }
+}

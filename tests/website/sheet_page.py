@@ -1,0 +1,133 @@
+"""Drive the page for exercise sheets as a student does."""
+
+import json
+
+from selenium.webdriver.common.keys import Keys
+
+from tests.patience import until
+from tests.website.visitor import HELPERS, Visitor
+
+PAGE = "book/solve-a-sheet.html"
+RUN_SECONDS = 120
+
+PASTE = """
+const clipboardData = new DataTransfer();
+clipboardData.setData('text/plain', arguments[1]);
+arguments[0].dispatchEvent(new ClipboardEvent('paste', {clipboardData}));
+"""
+
+DROP = """
+const dataTransfer = new DataTransfer();
+dataTransfer.items.add(new File([arguments[1]], arguments[0]));
+document.querySelector('article h1')
+  .dispatchEvent(new DragEvent('drop', {dataTransfer, bubbles: true, cancelable: true}));
+"""
+
+
+class SheetPage(Visitor):
+    """The page in a browser that saves downloads in a folder."""
+
+    def __init__(self, browser, address, downloads):
+        # Not `Visitor.__init__`, whose scripts would stay in the shared browser.
+        self.browser, self.address, self._downloads = browser, address, downloads
+        behavior = {"behavior": "allow", "downloadPath": str(downloads)}
+        browser.execute_cdp_cmd("Browser.setDownloadBehavior", behavior)
+        self.open(PAGE)
+        self._wait_for_page()
+
+    def reload(self):
+        self.browser.refresh()
+        self._wait_for_page()
+
+    def clear(self):
+        """Close the open sheet, and forget the saved ones."""
+        self.run("findButton('Close')?.click(); localStorage.clear()")
+
+    def find(self, selector, within=None):
+        script = "return (arguments[1] ?? document).querySelector(arguments[0])"
+        return until(lambda: self.run(script, selector, within), f"there is no {selector}", 60)
+
+    def count(self, selector):
+        return self.run("return document.querySelectorAll(arguments[0]).length", selector)
+
+    def choose(self, path):
+        """Pick a file, whatever comes of it."""
+        self.find("#sheet-page input[type=file]").send_keys(str(path))
+
+    def drop(self, path):
+        self.run(DROP, path.name, path.read_text(encoding="utf-8"))
+
+    def open_sheet(self, path):
+        self.choose(path)
+        self.wait_for_text(path.name, ".sheet-name")
+
+    def answer_cell(self, question):
+        return self.find(f".sheet-answer[data-question={question}]")
+
+    def code(self, cell):
+        lines = "[...arguments[0].querySelectorAll('.cm-line')].map((line) => line.textContent)"
+        return "\n".join(self.run(f"return {lines}", self._editor(cell)))
+
+    def write(self, cell, code):
+        """Replace the code of a cell. It is pasted, because the editor indents what is typed."""
+        editor = self._editor(cell)
+        editor.send_keys(Keys.CONTROL, "a")
+        self.run(PASTE, editor, code)
+
+    def finish(self):
+        """Wait until no cell is running."""
+        self.wait("return !findButton('Stop')", RUN_SECONDS)
+
+    def execute(self, cell):
+        """Run a cell, and return its output and errors."""
+        self.press("Run", cell)
+        self.finish()
+        parts = "[...arguments[0].querySelectorAll('.lab-report, .cell_output')]"
+        return "".join(self.run(f"return {parts}.map((one) => one.textContent)", cell))
+
+    def answer(self, question, code):
+        """Answer a question, and return what its check says."""
+        cell = self.answer_cell(question)
+        self.write(cell, code)
+        output = self.execute(cell)
+        return self.verdict(question) or output or self._statuses()
+
+    def verdict(self, question):
+        check = f".sheet-check[data-question={question}]"
+        return self.text(f"{check} .lab-report") + self.text(f"{check} .cell_output")
+
+    def add_scratch(self, question):
+        """Add a scratch cell above an answer, and return it."""
+        cell = self.answer_cell(question)
+        self.press("Add a scratch cell", cell)
+        return self.run("return arguments[0].previousElementSibling", cell)
+
+    def check_all(self):
+        """Press "Check all", and return each question's state."""
+        self.press("Check all")
+        self.finish()
+        items = "[...document.querySelectorAll('.sheet-summary li')]"
+        return dict(self.run(f"return {items}.map((item) => item.textContent.split(': '))"))
+
+    def download(self, name, folder):
+        """Download the open sheet, expect this file name, and move the file into a folder."""
+        self.press("Download")
+        path = self._downloads / name
+        until(
+            lambda: list(self._downloads.iterdir()) == [path] and path.stat().st_size,
+            lambda: f"{name} is not among {list(self._downloads.iterdir())}",
+        )
+        folder.mkdir(exist_ok=True)
+        return path.rename(folder / name)
+
+    def storage(self):
+        return json.dumps(self.run("return {...localStorage, ...sessionStorage}"))
+
+    def _editor(self, cell):
+        editor = self.find(".cm-content", cell)
+        self.run("arguments[0].scrollIntoView({block: 'center', behavior: 'instant'})", editor)
+        return editor
+
+    def _wait_for_page(self):
+        self.wait("return document.querySelector('.sheet-start')")
+        self.run(HELPERS)

@@ -1,0 +1,360 @@
+"""A student needs nothing but a browser: open a sheet, answer, check, and download it.
+
+The tests share one page, because starting Python is most of their cost.
+"""
+
+import csv
+import gzip
+import json
+import re
+import subprocess
+import sys
+
+import nbformat
+import pytest
+from selenium.webdriver.common.keys import Keys
+from selenium.webdriver.support.select import Select
+
+from redislab.sheets import Sheet, command, notebooks
+from redislab.sheets.catalog import SHEETS
+from tests.book.conftest import ROOT
+from tests.website.sheet_page import PAGE, SheetPage
+
+pytestmark = pytest.mark.timeout(600)
+
+KEY = "5f0c1e7a9b3d4c62a8e4d7f1b09c36e5"
+STUDENT = "4711"
+
+
+@pytest.fixture(scope="module")
+def shared_page(chromium, address, labs, tmp_path_factory):
+    yield SheetPage(chromium, address, tmp_path_factory.mktemp("downloads"))
+    chromium.get("about:blank")
+    chromium.execute_cdp_cmd("Browser.setDownloadBehavior", {"behavior": "default"})
+
+
+@pytest.fixture
+def page(shared_page):
+    shared_page.clear()
+    yield shared_page
+    assert shared_page.complaints() == []
+
+
+def make(folder, name, *options):
+    """Make a student's notebook as an instructor does."""
+    arguments = ["make", name, "--student", STUDENT, "--key", KEY, "--out", str(folder), *options]
+    assert command.main(arguments) == 0
+    return folder / f"sheet-{name}-{STUDENT}.ipynb"
+
+
+def grade(folder):
+    """Grade a folder with the real command, and return the rows of its table by sheet."""
+    table = folder.with_name("grades.csv")
+    words = ["sheets", "grade", folder, "--key", KEY, "--out", table]
+    subprocess.run([sys.executable, "-m", "redislab", *words], cwd=folder.parent, check=True)
+    rows = csv.DictReader(table.read_text(encoding="utf-8-sig").splitlines())
+    return {row["sheet"]: row for row in rows}
+
+
+def read(path):
+    return json.loads(path.read_text(encoding="utf-8"))
+
+
+def edit(path, change):
+    notebook = read(path)
+    change(notebook)
+    path.write_text(json.dumps(notebook), encoding="utf-8")
+    return path
+
+
+def cell_for(notebook, question):
+    return next(cell for cell in notebook["cells"] if notebooks.question_of(cell) == question)
+
+
+def sheet_of(path):
+    about = read(path)["metadata"]["redislab"]
+    return Sheet(about["sheet"], **{name: about[name] for name in ("student", "seed", "edition")})
+
+
+def solve(page, sheet):
+    """Enter the solution of every question, and expect its check to accept it."""
+    source = notebooks.source(sheet.entry, sheet.edition)
+    for name, question in sheet.questions.items():
+        verdict = page.answer(name, notebooks.text_of(cell_for(source, name)))
+        assert verdict.startswith(f"{name}: {'right' if question.learning else 'noted'}."), verdict
+
+
+def without_answers(notebook):
+    for cell in notebook["cells"]:
+        if notebooks.question_of(cell):
+            del cell["source"]
+    return notebook
+
+
+@pytest.mark.parametrize(
+    ("name", "edition"), [*((name, entry.edition) for name, entry in SHEETS.items()), ("2", 1)]
+)
+def test_a_sheet_that_is_solved_on_the_page_gets_full_marks(page, tmp_path, name, edition):
+    given = make(tmp_path, name, "--edition", str(edition))
+    sheet = sheet_of(given)
+    page.open_sheet(given)
+    assert page.count(".sheet-text h3") == page.count(".sheet-answer") == len(sheet.questions)
+    assert "pip install" not in page.text()
+    solve(page, sheet)
+    handed_in = page.download(given.name, tmp_path / "handed-in")
+
+    nbformat.validate(read(handed_in))
+    assert without_answers(read(handed_in)) == without_answers(read(given))
+    row = grade(handed_in.parent)[name]
+    points = sum(question.points for question in sheet.questions.values())
+    assert (row["student"], row["points"]) == (STUDENT, str(points)), row
+
+    # The page gets this file and the website's. The fixture checks that it asks for no others.
+    assert sheet.seed in page.storage()
+    for text in (given.read_text("utf-8"), page.browser.page_source, page.storage()):
+        assert KEY not in text
+
+
+def test_the_website_has_neither_the_key_nor_the_code_of_solutions(site, labs):
+    files = [site / PAGE, *(site / "alive").iterdir()]
+    for path in files:
+        content = path.read_bytes()
+        content = gzip.decompress(content) if path.suffix == ".bin" else content
+        assert KEY.encode() not in content, path.name
+    templates = read(site / "alive" / labs["sheetTemplates"])
+    assert [template["name"] for template in templates] == list(SHEETS)
+    assert not re.search("SOLUTION|HIDDEN TESTS", json.dumps(templates))
+
+
+def test_a_practice_sheet_is_marked_and_shows_solutions_for_its_own_numbers(page, tmp_path):
+    seeds = set()
+    for attempt in ("first", "second"):
+        page.run("findButton('Close')?.click()")
+        Select(page.find(".sheet-start select")).select_by_value("1")
+        page.press("Make a practice sheet")
+        page.wait_for_text("Practice", ".sheet-badge", seconds=120)
+        path = page.download("sheet-1-practice.ipynb", tmp_path / attempt)
+        seeds.add(sheet_of(path).seed)
+    assert len(seeds) == 2
+    sheet, notebook = sheet_of(path), read(path)
+    nbformat.validate(notebook)
+    assert "This is a practice sheet" in notebooks.text_of(notebook["cells"].pop(1))
+    assert notebook == notebooks.for_student(sheet.entry, sheet)
+
+    page.press("Show the solution", page.answer_cell("received"))
+    page.finish()
+    solution = sheet.question("received").form.show(sheet.solved("received").answer)
+    assert solution in page.text("[data-question=received] .sheet-solution")
+
+    page.press("Close")
+    page.open_sheet(make(tmp_path, "1"))
+    assert "Show the solution" not in page.text()
+
+
+def test_answers_survive_a_reload_and_opening_the_file_again(page, tmp_path):
+    given = make(tmp_path, "1")
+    page.drop(given)
+    page.write(page.add_scratch("received"), "half = 21")
+    page.write(page.answer_cell("received"), "received = 2 * ")
+    page.find(".cm-content", page.answer_cell("received")).send_keys("half")
+
+    page.reload()
+    cell = page.answer_cell("received")
+    assert page.code(cell) == "received = 2 * half"
+    page.find(".cm-content", cell).send_keys(Keys.CONTROL, Keys.ENTER)
+    page.finish()
+    assert re.match("received: (noted|wrong)\\.", page.verdict("received"))
+    downloaded = page.download(given.name, tmp_path / "downloaded")
+    nbformat.validate(read(downloaded))
+    assert "half = 21" in map(notebooks.text_of, read(downloaded)["cells"])
+
+    page.drop(make(tmp_path, "6"))
+    page.wait_for_text("Exercise Sheet 6")
+    page.drop(given)
+    page.press("Keep the saved answers")
+    assert page.code(page.answer_cell("received")) == "received = 2 * half"
+    page.drop(given)
+    page.press("Replace them with the file")
+    assert page.code(page.answer_cell("received")).startswith("received = None")
+    page.press("Close")
+    assert page.count(".sheet-saved li") == 2
+
+
+def test_a_second_tab_does_not_overwrite_newer_answers(page, tmp_path):
+    page.open_sheet(make(tmp_path, "1"))
+    # A frame shares the page's storage as a tab does, and needs no second Python.
+    page.run("""
+        const frame = document.body.appendChild(document.createElement('iframe'));
+        const storage = frame.contentWindow.localStorage;
+        const key = Object.keys(storage).find((one) => one.startsWith('redislab-sheet:'));
+        storage.setItem(key, storage.getItem(key).replace('received = None', 'received = 12'));
+        frame.remove();
+    """)
+    page.wait_for_text("changed in another tab", ".sheet-notice")
+    page.press("Continue")
+    assert page.code(page.answer_cell("received")).startswith("received = 12")
+
+
+def test_a_full_storage_is_reported_and_the_download_still_works(page, tmp_path):
+    given = make(tmp_path, "1")
+    page.open_sheet(given)
+    page.run("""
+        for (let size = 2 ** 23; size >= 1; size /= 2) {
+          try { localStorage.setItem(size, 'x'.repeat(size)); } catch {}
+        }
+    """)
+    code = f"received = 1  # {'.' * 100}"
+    page.write(page.answer_cell("received"), code)
+    assert "could not save" in page.text(".sheet-warning")
+    downloaded = read(page.download(given.name, tmp_path / "downloaded"))
+    assert cell_for(downloaded, "received")["source"] == [code]
+
+
+def test_an_endless_loop_is_stopped_and_holds_up_no_other_question(page, tmp_path):
+    page.open_sheet(make(tmp_path, "1"))
+    endless = "print('looping')\nwhile True:\n    request = None"
+    cell = page.answer_cell("request")
+    page.write(cell, endless)
+    page.press("Run", cell)
+    page.wait_for_text("looping", "[data-question=request] .cell_output", seconds=120)
+    page.press("Stop")
+    page.wait_for_text("Your answers are still here")
+    assert page.code(cell) == endless
+    assert re.match("received: (noted|wrong)\\.", page.answer("received", "received = 1"))
+
+
+def test_checks_do_not_pass_on_values_that_the_notebook_no_longer_has(page, tmp_path):
+    page.open_sheet(make(tmp_path, "1"))
+    scratch = page.add_scratch("received")
+    page.write(scratch, "total = 1")
+    assert page.answer("received", "received = total").startswith("received: ")
+    assert page.answer("received", "recieved = total").startswith("NameError")
+    page.write(page.answer_cell("received"), "received = total")
+    assert page.verdict("received") == ""
+    page.write(scratch, "pass")
+    page.write(page.answer_cell("memory"), "memory = [1]")
+    states = page.check_all()
+    assert [states[name] for name in ("request", "received", "memory")] == [
+        "not answered", "error", "wrong form",
+    ]  # fmt: skip
+
+
+def test_the_drill_is_solved_with_its_buttons(page, tmp_path):
+    given = make(tmp_path, "3")
+    page.open_sheet(given)
+    steps = [line.split()[1:] for line in sheet_of(given).solved("drill").answer.splitlines()]
+    board, record = page.browser.find_elements("css selector", ".sheet-provided")
+    page.execute(board)
+    # All at once, because the drill's clock is the student's own, and this machine may be busy.
+    page.run(
+        """
+        const [board, steps] = arguments;
+        const labels = {promote: 'replicaof no one', point: 'point the', follow: 'replicaof its'};
+        findButton('let the master die', board).click();
+        for (const [step, ...servers] of steps) {
+          servers.forEach((server, at) => {
+            const select = board.querySelectorAll('.lab-controls select')[at];
+            select.selectedIndex = [...select.options].findIndex(({text}) => text === server);
+            select.dispatchEvent(new Event('change'));
+          });
+          findButton(labels[step] ?? step, board).click();
+        }
+        """,
+        board,
+        steps,
+    )
+    printed = page.execute(record)
+    assert [line.split()[1:] for line in printed.strip().splitlines()] == steps
+    assert page.answer("drill", f'drill = """\n{printed}"""').startswith("drill: right.")
+
+
+def test_an_endless_function_is_stopped_by_its_check(page, tmp_path):
+    page.open_sheet(make(tmp_path, "3"))
+    code = "from time import sleep\ndef survivor(a, b, c):\n    while True:\n        sleep(30)"
+    assert "endless loop" in page.answer("survivor", code)
+
+
+def test_a_half_solved_file_without_metadata_keeps_its_answers(page, tmp_path):
+    def resave(notebook):
+        cell_for(notebook, "received")["source"] = "received = 7  # Grüße\r\n"
+        notebook["metadata"] = {}
+        for cell in notebook["cells"]:
+            cell["metadata"] = {}
+
+    path = edit(make(tmp_path, "1", "--edition", "1"), resave)
+    path.write_text(json.dumps(read(path), ensure_ascii=False), encoding="utf-16")
+    page.open_sheet(path)
+    cell = page.answer_cell("received")
+    assert page.code(cell) == "received = 7  # Grüße\n"
+    page.execute(cell)
+    assert re.match("received: (noted|wrong)\\.", page.verdict("received"))
+
+
+def test_a_wrong_file_gets_a_sentence_that_names_the_cause(page, tmp_path):
+    good = make(tmp_path, "1").read_bytes()
+    notebook = json.loads(good)
+    lesson = (ROOT / "notebooks/01-measure/first-server.ipynb").read_bytes()
+    cases = [
+        (b"%PDF-1.7\n\xe2\xe3", "is a PDF"),
+        (b"PK\x03\x04\x14", "is a zip file"),
+        (b"<!DOCTYPE html>", "is a web page"),
+        (b"", "is empty"),
+        (b"student,name\n", "is not a notebook"),
+        (b'{"name": 1}', "is not a notebook"),
+        (lesson, "is a lesson, not an exercise sheet"),
+        (good[:3000].rstrip(b"} \n"), "is damaged: it ends too early"),
+        (good.replace(b'",', b'"', 1), "is damaged: it is not valid JSON"),
+        (good.replace(b"sheet = Sheet", b"pass  # "), "has lost the cell"),
+        (good + b" " * 20_000_000, "is too large: it has 21 MB"),
+        (notebook | {"cells": notebook["cells"] * 30}, "is too large: it has more than 500 cells"),
+        (notebook | {"cells": [None]}, "is damaged: cell 1"),
+        (notebook | {"cells": [{"cell_type": "code", "source": [1]}]}, "is damaged: cell 1"),
+        (notebook | {"cells": 3}, "is damaged: it has no list of cells"),
+        (notebook | {"nbformat": 3}, "is not in version 4"),
+    ]
+    for number, (content, cause) in enumerate(cases):
+        path = tmp_path / f"wrong-{number}.ipynb"
+        path.write_bytes(content if isinstance(content, bytes) else json.dumps(content).encode())
+        page.choose(path)
+        page.wait_for_text(f"{path.name} {cause}", ".sheet-notice", seconds=20)
+    assert page.count(".sheet") == 0
+
+
+def test_opening_a_file_runs_none_of_its_markup_or_code(page, tmp_path):
+    script = "window.hasRun=1"
+    image = f'<img src="{page.address}/missing.png" onerror="{script}">'
+    texts = [
+        f"<script>{script}</script>",
+        image,
+        f"text <code>{image}</code> <kbd><a href='{page.address}/' id=redislabLabs x=",
+        f"<svg onload='{script}'></svg><style>body {{display: none}}</style><iframe></iframe>",
+        f"[a](javascript:{script}) [b](JaVa&#115;cript:{script}) <javascript:{script}>",
+        f"[c][d] [e](data:text/html,x) ![f]({page.address}/missing.png)\n\n[d]: vbscript:x",
+        f'```"><img src=x onerror={script}>\ncode\n```',
+        ">" * 9000 + " deep",
+        f"**bold** and [the book]({page.address}/)",
+    ]
+
+    def plant(notebook):
+        answer = cell_for(notebook, "received")
+        answer["outputs"] = [{"output_type": "display_data", "data": {"text/html": image}}]
+        for cell in notebook["cells"]:
+            if cell["cell_type"] == "code" and notebooks.question_of(cell):
+                cell["source"] = "import sys; sys.has_run = True"
+        notebook["cells"] += [
+            {"cell_type": kind, "metadata": {}, "source": text}
+            for kind in ("markdown", "raw")
+            for text in texts
+        ]
+
+    page.open_sheet(edit(make(tmp_path, "1"), plant))
+    page.wait_for_text("Python is ready", ".sheet-toolbar", seconds=120)
+    assert page.count(".sheet :is(script, img, svg, style, iframe), .sheet-text [id]") == 0
+    links = page.run("return [...document.querySelectorAll('.sheet a')].map((one) => one.href)")
+    assert links
+    assert all(link.startswith(page.address) for link in links)
+    assert texts[0] in page.text(".sheet")
+    scratch = page.add_scratch("request")
+    page.write(scratch, "import sys; hasattr(sys, 'has_run')")
+    assert page.execute(scratch) == "False\n"
+    assert page.run("return window.hasRun") is None
