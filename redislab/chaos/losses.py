@@ -79,7 +79,12 @@ class Evidence:
         if cause == "claimed" and was_moved:
             moved = replace(lost, reason="moved slot", successor=other, since=copy.until)
             had_it = any(each.node == other and each.until < copy.until for each in held)
-            return None if had_it else moved
+            if not had_it:
+                return moved
+            # The key's earlier master may since have become this one's replica, and replaced it.
+            lineage = self.custody.lineage(adopted)
+            is_successor = any(each.parent == copy.history and each.fork for _, each in lineage)
+            return self._failover(lost, copy, adopted) if is_successor and copy.position else None
         if cause in {"claimed", "resync"}:
             return self._failover(lost, copy, adopted)
         return None

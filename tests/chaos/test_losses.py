@@ -2,7 +2,7 @@
 
 import pytest
 
-from redislab.chaos.custody import Custody, Holding
+from redislab.chaos.custody import Custody, Holding, Removal
 from redislab.chaos.losses import Evidence
 
 
@@ -31,3 +31,24 @@ def test_a_failover_is_held_against_the_position_of_the_write(fork, acknowledged
     lost = evidence.explain("k", acknowledged)
     assert (lost.node, lost.reason) == ("old", reason)
     assert evidence.explain("never stored", acknowledged).reason == "unexplained"
+
+
+@pytest.mark.parametrize(
+    ("history", "fork", "reason"),
+    [
+        ("b", 100, "asynchronous replication"),
+        ("b", 200, "unexplained"),  # the replica had read past the key's arrival
+        ("other", 100, "unexplained"),  # it was never this master's replica
+    ],
+)
+def test_a_moved_key_is_lost_when_its_old_master_replaces_its_new_one(history, fork, reason):
+    custody = Custody([])
+    custody.look(1.0, [server(name, [], (name, 100), is_replica=False) for name in "ab"])
+    custody.add(2.0, "a", b"k", b"1").is_written = True
+    custody.add(3.0, "b", b"k", b"1").position = ("b", 100)
+    custody.remove(3.0, "a", b"k", Removal("migrated", "b"))
+    custody.look(4.0, [server("a", [], (history, fork), is_replica=True)])
+    custody.look(5.0, [server("a", [], ("promoted", fork), is_replica=False)])
+    custody.remove(6.0, "b", b"k", Removal("claimed", "a", "promoted"))
+    evidence = Evidence(custody, was_moved=lambda _: True, is_stranded=lambda *_: False)
+    assert evidence.explain("k", 2.0).reason == reason
