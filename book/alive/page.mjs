@@ -137,7 +137,8 @@ async function live(element, view, { recording, controls }, { focus = true } = {
     }
     ask({ do: "tell", view, message: command });
   };
-  const { default: widget } = await import(new URL("../_static/redislab/redislab-view.js", base).href);
+  const { default: widget, style } = await import(new URL("../_static/redislab/redislab-view.js", base).href);
+  style(); // a page without recordings has not loaded it yet
   const drawing = make("div");
   const panel = panelOf(controls, tell);
   const back = make("button", { type: "button", textContent: "Back to the recording" });

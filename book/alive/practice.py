@@ -13,10 +13,10 @@ from typing import Any
 
 from redislab.sheets import notebooks
 from redislab.sheets.forms import Program
+from redislab.sheets.seeds import PRACTICE_PREFIX
 from redislab.sheets.sheet import Sheet
 
 STUDENT = "practice"
-SEED_PREFIX = "practice-"
 NOTICE = (
     "**This is a practice sheet.** Its numbers are random, so it earns no points in a course."
     " Don't hand it in instead of the sheet that you were given."
@@ -25,7 +25,7 @@ NOTICE = (
 
 def practice_sheet(name: str, template: notebooks.Notebook) -> notebooks.Notebook:
     """Return a sheet with new random numbers, made from the template that the website serves."""
-    sheet = Sheet(name, student=STUDENT, seed=SEED_PREFIX + secrets.token_hex(8))
+    sheet = Sheet(name, student=STUDENT, seed=PRACTICE_PREFIX + secrets.token_hex(8))
     # The bundle has no sources of sheets, because every lesson would download them.
     original = notebooks.folder
     with tempfile.TemporaryDirectory() as folder:
@@ -46,7 +46,7 @@ def solution(name: str, edition: int | None, seed: str, question: str) -> str:
 
     A function is only described, since the same code would solve everybody's graded sheet.
     """
-    if not seed.startswith(SEED_PREFIX):
+    if not seed.startswith(PRACTICE_PREFIX):
         return "Only practice sheets show their solutions."
     sheet = Sheet(name, student=STUDENT, seed=seed, edition=edition)
     form, solved = sheet.question(question).form, sheet.solved(question)

@@ -9,8 +9,9 @@ import { download, hasTag, identityOf, isPractice, linesOf, rolesOf, scratchCell
 
 const IN_THE_BROWSER = `\
 The numbers on this sheet are yours alone. Put each answer in the cell below its question, and press **Run and check**.
-The check tells you whether your answer has the right form, and for some questions also whether it's right. Keep the
-names of the answer variables, because the grader looks for them.`;
+The check tells you whether your answer has the right form, and for some questions also whether it's right. The
+grader takes the last value that each answer variable gets, so use other names in your experiments. Answers are Python,
+so put letters and words in quotes.`;
 const TO_HAND_IN = "**To hand in,** press **Download**, and upload that file to your course. This page sends it nowhere.";
 const SAVED = "Your answers are saved in this browser.";
 const NOT_SAVED = "This browser could not save your work. Download the notebook before you leave this page.";
@@ -283,6 +284,8 @@ export class SheetView {
     const { notebook, name } = this.#work;
     download(notebook, name);
     this.isAtRisk = false;
-    setText(this.#status, isPractice(this.#identity) ? "Downloaded." : "Downloaded. To hand it in, upload the file to your course.");
+    const isChecked = this.#summary.querySelector("li") && !this.#summary.querySelector(".sheet-unfinished");
+    const advice = isChecked ? "" : " Some answers are unfinished or unchecked: “Check all” lists them.";
+    setText(this.#status, isPractice(this.#identity) ? "Downloaded." : `Downloaded. To hand it in, upload the file to your course.${advice}`);
   }
 }

@@ -18,7 +18,7 @@ from redislab.sheets.classlist import Student
 from redislab.sheets.handedin import HandedIn
 from redislab.sheets.overrides import Overrides
 from redislab.sheets.records import Flag, Hold, Pile, Task
-from redislab.sheets.seeds import SAMPLE, plain_id, seed_of
+from redislab.sheets.seeds import PRACTICE_PREFIX, SAMPLE, plain_id, seed_of
 from redislab.sheets.uploaders import ID_IN_PATH_MIN, Directory, Evidence, Sender
 
 __all__ = ["ID_IN_PATH_MIN", "VERSIONS_MAX", "full_name", "sort_out"]
@@ -209,6 +209,7 @@ class _Sorter:
             found = ", ".join(sorted(self.other_sheets))
             return f"no notebook is sheet {self.sheet}; the hand-ins have sheet {found}"
         checked = [u for u in self.uploads if u.work.seed not in {"", SAMPLE} and not u.assigned]
+        checked = [u for u in checked if not u.work.seed.startswith(PRACTICE_PREFIX)]
         groups = [[u for u in checked if u.work.sheet == each] for each in sorted(self.seeds)]
         several = [group for group in groups if len({u.work.seed for u in group}) > 1]
         for group in filter(None, [checked, *several]):

@@ -18,6 +18,8 @@ T = TypeVar("T")
 SAMPLE = "sample"
 """The student of the notebooks in git, and the seed of that student."""
 
+PRACTICE_PREFIX = "practice-"
+"""How the seed of a practice sheet begins. It is random, and comes from no course key."""
 
 SEED_MAX = 2**31 - 1
 """The greatest seed of a lab."""

@@ -176,7 +176,8 @@ class Sheet:
         if not question.learning or IS_GRADING:
             return Note(name, "noted", "The answer has the right form.")
         verdict = self._judge_in_cell(name, answer)
-        return Note(name, "right" if verdict.share == 1 else "wrong", verdict.words)
+        state = "right" if verdict.share == 1 else "wrong"
+        return Note(name, state, verdict.words.removeprefix("Right. "))
 
     def grade(self, name: str, answer: Any) -> float:
         """The points for an answer; prints the reason. nbgrader takes them from the cell."""

@@ -181,6 +181,14 @@ def test_one_sheet_from_another_key_is_held(tmp_path):
     assert "does not come from this course key" in grades["4712"].remarks[0]
 
 
+def test_a_practice_sheet_is_held_and_not_blamed_on_the_key(tmp_path):
+    code = 'student = "practice"\nseed = "practice-1"\nsheet = Sheet("5", edition=2)\n'
+    (tmp_path / "4711.py").write_text(code, encoding="utf-8")
+    pile = sort_out(tmp_path, KEY, CLASS)
+    assert pile.error == ""
+    assert [(each.student, each.hold) for each in pile.flags] == [(ADA, "always")]
+
+
 def test_a_wrong_key_id_column_or_sheet_is_an_error(tmp_path):
     write(tmp_path, {moodle("Ada Okafor", 1): notebook("aokafor")})
     assert "--key" in sort_out(tmp_path, "other", CLASS).error

@@ -18,6 +18,7 @@ from selenium.webdriver.support.select import Select
 from redislab.sheets import Sheet, command, notebooks
 from redislab.sheets.catalog import SHEETS
 from tests.book.conftest import ROOT
+from tests.patience import until
 from tests.website.sheet_page import PAGE, SheetPage
 
 pytestmark = pytest.mark.timeout(600)
@@ -245,6 +246,9 @@ def test_the_drill_is_solved_with_its_buttons(page, tmp_path):
     steps = [line.split()[1:] for line in sheet_of(given).solved("drill").answer.splitlines()]
     board, record = page.browser.find_elements("css selector", ".sheet-provided")
     page.execute(board)
+    # Without the views' stylesheet, the drawing is black on black.
+    color = "getComputedStyle(arguments[0].querySelector('svg')).getPropertyValue('--rl-panel')"
+    until(lambda: page.run(f"return {color}", board), "the board has no colors")
     # All at once, because the drill's clock is the student's own, and this machine may be busy.
     page.run(
         """

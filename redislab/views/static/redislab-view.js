@@ -279,7 +279,8 @@ async function create(name) {
   return (await loaded.get(name)).default(kit);
 }
 
-function style() {
+/** Add the views' stylesheet to the page, once. */
+export function style() {
   if (document.querySelector("[data-redislab-style]")) return;
   const text = packed.get("redislab-view.css");
   document.head.append(text
