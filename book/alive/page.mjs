@@ -138,7 +138,7 @@ async function live(element, view, { recording, controls }, { focus = true } = {
     ask({ do: "tell", view, message: command });
   };
   const { default: widget, style } = await import(new URL("../_static/redislab/redislab-view.js", base).href);
-  style(); // a page without recordings has not loaded it yet
+  style?.(); // a page without recordings lacks it; an older module from the cache does not export it
   const drawing = make("div");
   const panel = panelOf(controls, tell);
   const back = make("button", { type: "button", textContent: "Back to the recording" });
