@@ -1,11 +1,11 @@
-"""What fails beside others runs once more, alone, when all the rest is done: `pytest --again`.
+"""Pytest plugin that reruns failed tests serially after all others have run: `pytest --again`.
 
-A full machine finds real faults, and makes some that are none: a server that got no processor for
-seconds is taken for dead. One test in thousands that fails so must not refuse all the others, and
-must not be forgotten either. If it passes alone, the run passes, and its last lines name the test
-with both outcomes; pytest's closing line counts it as `rerun`. If it fails again, the run fails.
+A loaded machine exposes real bugs, but also causes spurious failures: a server that gets no CPU for
+seconds is considered dead. One such failure among thousands of tests should neither fail the run
+nor go unnoticed. If the test passes alone, the run passes, and the summary lists the test with both
+outcomes; pytest's last line counts it as `rerun`. If it fails again, the run fails.
 
-The same goes for a test that has no outcome at all, because the process that had it is gone.
+Tests that have no outcome, because their worker process died, are rerun too.
 """
 
 from __future__ import annotations
@@ -23,10 +23,10 @@ from pathlib import Path
 import pytest
 
 FILES_MAX = 12
-"""Failures in more files than this are no chance, and are not tried again."""
+"""If tests in more files than this fail, the failures are not flaky and nothing is rerun."""
 
 SECONDS_MAX = 600.0
-"""How long all of them together may run again. What is not done by then stays failed."""
+"""The time limit for all reruns together. Tests that have not finished by then stay failed."""
 
 PASSED = "passed"
 
@@ -47,12 +47,12 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def plain(nodeid: str) -> str:
-    """Return the id by which a test can be run: without the group that xdist puts behind it."""
+    """Return a runnable node ID, without the `@group` suffix that xdist appends."""
     return nodeid.rpartition("@")[0] if nodeid.rfind("@") > nodeid.rfind("]") else nodeid
 
 
 class Teller:
-    """In the process that runs tests again: writes down what becomes of each, at once."""
+    """Plugin for the rerun subprocess that appends each test's outcome to a file immediately."""
 
     def __init__(self, file: Path) -> None:
         self.file = file
@@ -75,7 +75,7 @@ class Teller:
 
 
 class Again:
-    """In the process that hands out the tests: knows which have to run again, and runs them."""
+    """Plugin for the controller process that tracks failed and lost tests, and reruns them."""
 
     def __init__(self, config: pytest.Config) -> None:
         self.config = config
@@ -95,7 +95,7 @@ class Again:
 
     @pytest.hookimpl(trylast=True)
     def pytest_sessionfinish(self, session: pytest.Session) -> None:
-        """Run again what has to; change the run's exit code if that turned out well."""
+        """Rerun failed and lost tests, and reset the exit code if they all pass."""
         if session.exitstatus not in {pytest.ExitCode.OK, pytest.ExitCode.TESTS_FAILED}:
             return
         terminal = self.config.pluginmanager.get_plugin("terminalreporter")
@@ -130,14 +130,14 @@ class Again:
         found: dict[str, list[pytest.TestReport]] = {}
         for kind in ("failed", "error"):
             for report in stats.get(kind, []):
-                # A file that cannot be imported is no test, and does not change its mind.
+                # A collection error is not a test, and a rerun would not fix it.
                 if isinstance(report, pytest.TestReport):
                     found.setdefault(plain(report.nodeid), []).append(report)
         return found
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> Iterator[None]:
-        """Name, last of all, each test that ran twice, with both outcomes."""
+        """List each rerun test with both outcomes at the very end of the summary."""
         yield
         write = terminalreporter.write_line
         if self.given_up:
@@ -159,7 +159,7 @@ class Again:
 
 
 def forgive(stats: dict[str, list[pytest.TestReport]], failed: list[pytest.TestReport]) -> None:
-    """Count a test that passed alone as passed, and what it did before as a rerun."""
+    """Count a test that passed alone as passed, and its earlier failure as a rerun."""
     for report in failed:
         for kind in ("failed", "error"):
             if report in stats.get(kind, []):
@@ -178,7 +178,7 @@ def no_outcome(name: str) -> pytest.TestReport:
 
 
 def reason(report: pytest.TestReport) -> str:
-    """Return the line of a failure that tells most: pytest's own for its short summary."""
+    """Return the one-line reason for a failure, as in pytest's short summary."""
     if not report.longrepr or report.passed:
         return ""
     crash = getattr(report.longrepr, "reprcrash", None)
@@ -187,9 +187,9 @@ def reason(report: pytest.TestReport) -> str:
 
 
 def run_alone(names: list[str], config: pytest.Config) -> dict[str, tuple[str, str]]:
-    """Run tests one after the other, a process for each file; return outcome and reason of each.
+    """Run tests serially, with one process per file; return each test's outcome and reason.
 
-    A test that takes its process along has failed, and the others of its file get a new one.
+    A test that crashes its process fails, and the rest of its file runs in a new process.
     """
     end = time.monotonic() + SECONDS_MAX
     outcomes: dict[str, tuple[str, str]] = {}
@@ -202,7 +202,7 @@ def run_alone(names: list[str], config: pytest.Config) -> dict[str, tuple[str, s
 
 
 def run_together(names: list[str], config: pytest.Config, end: float) -> dict[str, tuple[str, str]]:
-    """Run tests in one process, until `end` at the latest; return what became of those that ran."""
+    """Run tests in one process until `deadline` at most; return the outcomes of those that ran."""
     with tempfile.TemporaryDirectory(prefix="redislab-again-") as folder:
         told = Path(folder) / "outcomes"
         told.touch()
@@ -215,7 +215,7 @@ def run_together(names: list[str], config: pytest.Config, end: float) -> dict[st
             try:
                 process.wait(max(0.0, end - time.monotonic()))
             except subprocess.TimeoutExpired:
-                # As with Ctrl-C: what the tests have started ends with them.
+                # Interrupt like Ctrl-C, so that the tests stop the processes they started.
                 process.send_signal(signal.SIGINT)
                 with contextlib.suppress(subprocess.TimeoutExpired):
                     process.wait(60)

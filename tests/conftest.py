@@ -1,12 +1,12 @@
-"""In which order tests are handed out when several processes share them, and which stay together.
+"""Root pytest configuration: test order and grouping under xdist, timeouts, and Hypothesis.
 
-The long ones begin first, those marked as slow, so that none is left over for one process at the
-end. Otherwise tests come mixed: some compute and some wait, for servers, browsers and clocks, and
-those of a file mostly do the same. Tests that share what their module has set up, such as a pair of
-servers, go to one process, which sets it up once. So do all that open pages in a browser, and those
-marked with the same `xdist_group`. Without `-n` the order is that of the files.
+Tests marked as slow start first, so that no worker is left with a long test at the end. The rest
+are shuffled to interleave CPU-bound tests with those that wait for servers, browsers and clocks,
+since tests in one file tend to be of the same kind. Tests that share a module-scoped fixture, such
+as a pair of servers, go to one worker, which sets it up once. So do all browser tests, and tests
+with the same `xdist_group`. Without `-n`, tests run in file order.
 
-How long a test may take grows with the machine (`patience.py`).
+Timeouts scale with the machine's speed (`waiting.py`).
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from hypothesis import HealthCheck, settings
 from tests.patience import PATIENCE
 
 BROWSERS = {"browser", "chromium"}
-"""Fixtures that a session has once: to start a browser costs as much as ten pages."""
+"""Session-scoped browser fixtures. Starting a browser costs as much as loading ten pages."""
 
 pytest_plugins = ["tests.again", "tests.times", "tests.turns"]
 
@@ -35,17 +35,17 @@ settings.load_profile("seeded")
 
 
 def pytest_configure(config: pytest.Config) -> None:
-    # Python's 700 would send the collector through the same living objects again and again.
+    # With Python's default of 700, the collector would keep rescanning the same live objects.
     gc.set_threshold(20_000)
-    # What a script starts in the background ignores Ctrl-C, and so would the programs that tests
-    # start from there and stop with it.
+    # A process that a script starts in the background ignores SIGINT. The programs that tests start
+    # would inherit that, and tests could not stop them with SIGINT.
     if signal.getsignal(signal.SIGINT) is signal.SIG_IGN:
         signal.signal(signal.SIGINT, signal.default_int_handler)
 
 
 @pytest.hookimpl(optionalhook=True)
 def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> object:
-    """Hand tests out in the way of `sharing.py` where groups are to stay together."""
+    """Use the scheduler in `xdist_scheduler.py` for `--dist loadgroup`."""
     from tests.sharing import Sharing
 
     return Sharing(config, log) if config.getoption("dist") == "loadgroup" else None
@@ -53,7 +53,7 @@ def pytest_xdist_make_scheduler(config: pytest.Config, log: object) -> object:
 
 @pytest.hookimpl(tryfirst=True)
 def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item]) -> None:
-    """Put tests that share a fixture of their module into a group; long ones first, then mixed."""
+    """Scale timeouts, group tests that share fixtures, and order slow tests first."""
     for item in items:
         mark = item.get_closest_marker("timeout")
         seconds = mark.args[0] if mark else config.getoption("timeout") or config.getini("timeout")
@@ -61,7 +61,7 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
     if not hasattr(config, "workerinput"):
         return
     for item in items:
-        # Long tests are spread: each of them outweighs what its module sets up.
+        # Slow tests stay ungrouped, because each one costs more than its module's setup.
         if is_long(item) or group(item) is not None:
             continue
         if BROWSERS.intersection(item.fixturenames):
@@ -73,10 +73,11 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
 
 @pytest.hookimpl(wrapper=True)
 def pytest_collection_finish(session: pytest.Session) -> Iterator[None]:
-    """Tell the process that hands out the tests which of them stay together.
+    """Append each test's group to its node ID while xdist reports the collection.
 
-    It reads that off the ends of their ids. xdist 3.8 means to put it there itself, in a field that
-    pytest 9.2 no longer has. Afterwards a test bears its own name again, by which it can be run.
+    The controller reads the group from that suffix. xdist 3.8 tries to add it itself, but writes to
+    a field that pytest 9.2 no longer has. The original IDs are restored afterward, so that they can
+    be used to run the tests.
     """
     ids = [(item, item._id) for item in session.items]
     if hasattr(session.config, "workerinput"):
@@ -86,7 +87,7 @@ def pytest_collection_finish(session: pytest.Session) -> Iterator[None]:
     yield
     for item, plain in ids:
         item._id = plain
-    # Modules and tests stay to the end, and each look at them takes the collector half a second.
+    # Modules and tests live until exit, and each scan of them takes the collector half a second.
     gc.collect()
     gc.freeze()
 
@@ -97,9 +98,10 @@ def group(item: pytest.Item) -> str | None:
 
 
 def rank(item: pytest.Item) -> tuple[int, int]:
-    """0 for long tests, 1 for those of a group, which is as good as long, 2 for all others.
+    """Return a sort key: slow tests first, then groups (which also take long), then the rest.
 
-    Beside it a number that mixes them, the same in every process and for all of a group.
+    The second element is a hash that shuffles the tests. It is the same in every worker and for all
+    tests of a group.
     """
     place = 0 if is_long(item) else 2 if group(item) is None else 1
     return place, zlib.crc32((group(item) or item.nodeid).encode())
@@ -110,6 +112,6 @@ def is_long(item: pytest.Item) -> bool:
 
 
 def shares_its_module(item: pytest.Item) -> bool:
-    """Whether the test uses a fixture that its module sets up once."""
+    """Return whether the test uses a module-scoped fixture."""
     known = item._fixtureinfo.name2fixturedefs.values()
     return any(definitions[-1].scope == "module" for definitions in known)

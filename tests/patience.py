@@ -1,9 +1,9 @@
-"""How long tests wait: until something holds, and on a slow or busy machine so much longer.
+"""Polling helpers for tests, with timeouts that scale up on a slow or busy machine.
 
-A limit only says when a test gives up, so it costs nothing to be generous. `PATIENCE` is how many
-times longer some work takes here than on a quiet machine of two processors. It is measured when the
-first test process starts, and all that it starts have it from there. Limits of pytest grow with it,
-too (`conftest.py`).
+A timeout only decides when a test gives up, so a generous one costs nothing. `TIMEOUT_SCALE` is how
+many times slower this machine is than an idle two-core reference machine. The first test process
+measures it, and its child processes inherit it. Pytest's timeouts are scaled by it too
+(`conftest.py`).
 """
 
 from __future__ import annotations
@@ -15,11 +15,11 @@ from collections.abc import Callable
 from typing import TypeVar
 
 QUIET_S = 0.08
-"""What `work` takes on a quiet machine."""
+"""The duration of `calibration_workload` on the idle reference machine."""
 
 PATIENCE_MAX = 10.0
 VARIABLE = "TESTS_PATIENCE"
-"""Not REDISLAB_...: a notebook runs again when one of those has changed."""
+"""Passes the scale to child processes. A REDISLAB_ prefix would invalidate cached lesson runs."""
 
 T = TypeVar("T")
 
@@ -30,7 +30,7 @@ def work() -> None:
 
 
 def measured() -> float:
-    """Return how many times longer than on a quiet machine work takes here, from 1 to 10."""
+    """Return how many times slower this machine is than the reference, from 1 to 10."""
     began = time.monotonic()
     work()
     return min(max(1.0, (time.monotonic() - began) / QUIET_S), PATIENCE_MAX)
@@ -42,12 +42,12 @@ PATIENCE = float(os.environ.setdefault(VARIABLE, f"{measured():.1f}"))
 def until(
     holds: Callable[[], T], what: str | Callable[[], str] = "it never came", seconds: float = 20.0
 ) -> T:
-    """Wait until `holds` returns something true, and return that.
+    """Poll `condition` until it returns a true value, and return that value.
 
     Args:
-        holds: asked fifty times a second.
-        what: what to say if it never does.
-        seconds: how long that takes to say on a quiet machine.
+        holds: Called fifty times per second.
+        what: The assertion message on timeout, or a function that returns it.
+        seconds: The timeout, before scaling by `TIMEOUT_SCALE`.
     """
     ends = time.monotonic() + seconds * PATIENCE
     while not (found := holds()):
@@ -58,7 +58,7 @@ def until(
 
 
 async def soon(holds: Callable[[], object], seconds: float = 20.0) -> None:
-    """Let the loop run until something holds: `until` for coroutines."""
+    """Poll `condition` until it is true, letting the event loop run in between."""
     async with asyncio.timeout(seconds * PATIENCE):
-        while not holds():  # noqa: ASYNC110 - of what knows no events
+        while not holds():  # noqa: ASYNC110 - there is no event to wait for
             await asyncio.sleep(0.002)

@@ -1,7 +1,6 @@
-"""The two servers that tests hold against each other: a real redis-server, and ours.
+"""Start a real redis-server or our server, for tests that compare the two.
 
-Both are addressed by host and port and spoken to over plain sockets, so that nothing stands between
-a test and the bytes.
+Tests reach both by host and port over plain sockets, so no client library hides the bytes.
 """
 
 from __future__ import annotations
@@ -25,7 +24,7 @@ from redislab.worlds.ports import free_port
 from tests.patience import PATIENCE
 
 HOST = "127.0.0.1"
-# The worlds that a lab can be in, as parameters of a test.
+# A lab's worlds, as pytest parameters.
 WORLDS = [
     "sim",
     "live",
@@ -39,13 +38,13 @@ WORLDS = [
         ],
     ),
 ]
-# One that cannot start ends at once; one that is left waiting by a busy machine takes its time.
+# A server that cannot start exits immediately, so this only matters on a busy machine.
 START_TIMEOUT_S = 60.0
 
 
 @dataclass(frozen=True)
 class Address:
-    """Where a server listens, and its process."""
+    """A running server's address and process."""
 
     port: int
     process: subprocess.Popen[bytes]
@@ -54,7 +53,7 @@ class Address:
 
 @contextlib.contextmanager
 def started(argv: list[str], port: int) -> Iterator[Address]:
-    """Run a server until the block ends; wait until it accepts connections."""
+    """Start a server, wait until it accepts connections, and stop it when the block ends."""
     with tempfile.TemporaryDirectory(prefix="redislab-test-") as folder:
         log = Path(folder) / "server.log"
         with log.open("wb") as sink:
@@ -84,7 +83,7 @@ def _await_port(process: subprocess.Popen[bytes], port: int, log: Path) -> None:
 
 @contextlib.contextmanager
 def real_server(*options: str) -> Iterator[Address]:
-    """A real redis-server 7.0 without persistence."""
+    """Run a real redis-server 7.0 without persistence."""
     program = shutil.which("redis-server")
     if program is None:
         pytest.skip("redis-server is not installed (Debian package redis-server)")
@@ -96,7 +95,7 @@ def real_server(*options: str) -> Iterator[Address]:
 
 @contextlib.contextmanager
 def our_server(*options: str) -> Iterator[Address]:
-    """Our server, in a process of its own, with the same options."""
+    """Run our server in its own process, with the same options as `real_server`."""
     port = free_port()
     argv = [sys.executable, "-m", "redislab", "server", "--port", str(port), "--save", ""]
     with started([*argv, "--enable-debug-command", "yes", *options], port) as address:
@@ -104,7 +103,7 @@ def our_server(*options: str) -> Iterator[Address]:
 
 
 class Wire:
-    """A bare connection: requests out as they are given, typed replies in."""
+    """A minimal RESP connection that sends requests verbatim and returns typed replies."""
 
     def __init__(self, address: Address, protocol: int = 2, timeout_s: float = 10.0) -> None:
         self.socket = socket.create_connection((address.host, address.port), timeout_s * PATIENCE)
@@ -127,15 +126,15 @@ class Wire:
         self.socket.sendall(b"".join(parts))
 
     def send_raw(self, data: bytes) -> None:
-        """Send bytes as they are."""
+        """Send raw bytes."""
         self.socket.sendall(data)
 
     def read(self) -> Reply:
-        """The next reply, or message.
+        """Return the next reply or push message.
 
         Raises:
-            TimeoutError: none came in time.
-            ConnectionError: the server closed the connection.
+            TimeoutError: Nothing arrived in time.
+            ConnectionError: The server closed the connection.
         """
         while not self._replies:
             data = self.socket.recv(65536)

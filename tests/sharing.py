@@ -1,8 +1,8 @@
-"""How tests are shared among processes when one of these may die: xdist's way, without its traps.
+"""An xdist `loadgroup` scheduler that survives worker crashes.
 
-xdist 3.8 gives the test that took its process along to the next one, and the one after that, and
-sends work to a process that is gone, which ends the whole run. Here such a test has failed, the
-others go to who is left, and `again.py` sees to the rest.
+xdist 3.8 hands a test that crashed its worker to one worker after another, and sends work to dead
+workers, which aborts the whole run. Here the crashing test fails, the remaining tests go to the
+surviving workers, and `rerun.py` handles the rest.
 """
 
 from __future__ import annotations
@@ -14,10 +14,10 @@ from xdist.workermanage import WorkerController
 
 
 class Sharing(LoadGroupScheduling):
-    """Tests of one group go to one process."""
+    """Sends all tests of a group to one worker, and reassigns them if that worker dies."""
 
     def remove_node(self, node: WorkerController) -> str | None:
-        """Give what a process has left to others; return the test that it died of, if it did."""
+        """Reassign a worker's pending tests; return the test that crashed it, if any."""
         units = self.assigned_work.pop(node)
         left = [
             (scope, name)
@@ -34,11 +34,11 @@ class Sharing(LoadGroupScheduling):
         return left[0][1]
 
     def _reschedule(self, node: WorkerController) -> None:
-        # One that came for another that died gets its work when it has found the tests.
+        # A replacement worker gets work only after it has collected the tests.
         if node in self.registered_collections:
             super()._reschedule(node)
 
     def _assign_work_unit(self, node: WorkerController) -> None:
-        # Whatever a process was given that turns out to be gone comes back by remove_node.
+        # Work that is assigned to a dead worker is requeued by remove_node.
         with contextlib.suppress(OSError):
             super()._assign_work_unit(node)

@@ -1,8 +1,8 @@
-"""Where the time of a run goes: `pytest --times FILE`, or `make test TIMES=1`.
+"""Pytest plugin that reports each test's CPU time: `pytest --times FILE`, `make test TIMES=1`.
 
-Writes a line for each test, tab-separated: processor seconds (with all processes that it started
-and waited for), seconds by the clock, and its name. What a fixture of a module or a session costs
-is counted where it begins and ends. Prints the files and the tests that cost most.
+It writes one tab-separated line per test: CPU seconds (including child processes that were waited
+for), wall-clock seconds, and the test's name. Module and session fixtures are charged to the tests
+that set them up and tear them down. It also prints the most expensive files and tests.
 """
 
 from __future__ import annotations
@@ -32,18 +32,18 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def processor_seconds() -> float:
-    """Return what this process has used, and all that it started and waited for."""
+    """Return the CPU time of this process and of the children that it has waited for."""
     return sum(os.times()[:4])
 
 
 def machine_seconds() -> float:
-    """Return how long all processors have been busy, whoever kept them so."""
+    """Return the total busy time of all CPUs, across all processes."""
     times = psutil.cpu_times()
     return times.user + times.system + getattr(times, "nice", 0.0)
 
 
 class Times:
-    """Measures where tests run, and adds up where their results come together."""
+    """Measures tests in the workers, and aggregates the results in the controller."""
 
     def __init__(self, config: pytest.Config, file: Path) -> None:
         self.config = config
@@ -61,7 +61,7 @@ class Times:
 
     @pytest.hookimpl(wrapper=True, tryfirst=True)
     def pytest_runtest_makereport(self, call: pytest.CallInfo[None]) -> Iterator[None]:
-        """Let the last report of a test say what it has cost."""
+        """Attach the test's CPU and wall-clock time to its teardown report."""
         report = yield
         if call.when == "teardown":
             used, began = self.begun
@@ -87,7 +87,7 @@ class Times:
             self.costs[name] = (before[0] + used, before[1] + wall)
 
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
-        """Print the files and the tests that cost most, and write down all."""
+        """Print the most expensive files and tests, and write all timings to the file."""
         ranked = sorted(self.costs.items(), key=lambda entry: -entry[1][0])
         lines = [f"{used:.2f}\t{wall:.2f}\t{name}\n" for name, (used, wall) in ranked]
         self.file.parent.mkdir(parents=True, exist_ok=True)
@@ -97,7 +97,8 @@ class Times:
             files[name.partition("::")[0]] += used
         write = terminalreporter.write_line
         terminalreporter.write_sep("=", f"{files.total() / 60:.1f} minutes of processor time")
-        # Nobody waits for a browser's renderers, or for the servers of a suite that is killed.
+        # Browser renderers and the servers of a killed suite are never waited for, so no test is
+        # charged for them.
         others = machine_seconds() - self.machine_began - files.total()
         write(f"{others:8.1f} s  more on this machine: browsers, daemons, and what is not ours")
         for name, used in files.most_common(SHOWN):

@@ -1,10 +1,11 @@
-"""Long tests take turns: each `make test` runs a part of them, and the next commit another part.
+"""Pytest plugin that rotates slow tests: each commit's `make test` runs a different subset.
 
-`@pytest.mark.turns(5)` lets a test run with every fifth commit; the parameters of one function
-have their turns one after the other. `--turn 542` runs what has its turn with commit 542, and all
-that is not marked; `--turn commit` counts the commits here. Without it everything runs.
+`@pytest.mark.turns(5)` runs a test on every fifth commit; a function's parameter sets run on
+consecutive commits. `--turn 542` runs the marked tests that are due at commit 542, plus all
+unmarked tests; `--turn commit` uses this repository's commit count. Without the option, everything
+runs.
 
-A test that tries thousands of cases in a loop takes them in turns as well: `due(cases)`.
+A test that loops over thousands of cases can rotate them too, with `rotating_subset(cases)`.
 """
 
 from __future__ import annotations
@@ -31,7 +32,7 @@ def pytest_addoption(parser: pytest.Parser) -> None:
 def pytest_configure(config: pytest.Config) -> None:
     turn = config.getoption("--turn")
     if turn == "commit":
-        # Processes that share the tests are started with the number.
+        # Resolve the number here, so that all xdist workers get the same one.
         turn = config.option.turn = str(number_of_commit(config))
     if turn is not None:
         os.environ[VARIABLE] = str(int(turn))
@@ -39,16 +40,15 @@ def pytest_configure(config: pytest.Config) -> None:
 
 
 def due(cases: Sequence[T], every: int = 8) -> Sequence[T]:
-    """Return each `every`th case, others with each commit; all of them where nothing has turns."""
+    """Return every `every`th case, with an offset that rotates; all cases without `--turn`."""
     turn = os.environ.get(VARIABLE)
     return cases if turn is None else cases[int(turn) % every :: every]
 
 
 def number_of_commit(config: pytest.Config) -> int:
-    """Return how many commits there are; where git does not know that, a number of its own.
+    """Return the number of commits, or a substitute if Git cannot count them.
 
-    A clone that has only the last commit cannot count: its hash is as good. Without git each day
-    has a turn.
+    A shallow clone uses a prefix of the commit hash. Without Git, the number changes daily.
     """
 
     def git(*words: str) -> str:
@@ -66,7 +66,7 @@ def number_of_commit(config: pytest.Config) -> int:
 
 
 class Turns:
-    """Chooses tests where they are collected, and tells of it where results come together."""
+    """Selects the due tests during collection, and reports the selection in the summary."""
 
     def __init__(self, config: pytest.Config, turn: int) -> None:
         self.config = config
@@ -75,7 +75,7 @@ class Turns:
 
     @pytest.hookimpl(tryfirst=True)
     def pytest_collection_modifyitems(self, items: list[pytest.Item]) -> None:
-        """Leave out what has its turn with another commit."""
+        """Drop the marked tests that are not due at this commit."""
         items[:] = [item for item, due in zip(items, self.choose(items), strict=True) if due]
 
     def choose(self, items: list[pytest.Item]) -> Iterator[bool]:
@@ -87,7 +87,7 @@ class Turns:
                 continue
             (every,) = mark.args
             function = item.nodeid.partition("[")[0]
-            # Each function begins at another commit, so that runs are alike in length.
+            # Each function starts at a different offset, so that runs take about equally long.
             due = (self.turn + zlib.crc32(function.encode()) + seen[function]) % every == 0
             seen[function] += 1
             count = self.counts.setdefault(function.partition("::")[0], [0, 0])
@@ -104,7 +104,7 @@ class Turns:
         self.counts = getattr(node, "workeroutput", {}).get("turns", self.counts)
 
     def pytest_terminal_summary(self, terminalreporter: pytest.TerminalReporter) -> None:
-        """Say which part it was, of what, and how it runs again."""
+        """Print how many marked tests ran in each file, and how to repeat this selection."""
         if not self.counts:
             return
         write = terminalreporter.write_line

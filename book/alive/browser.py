@@ -25,12 +25,12 @@ BUNDLE = "/redislab.zip"
 
 
 def set_up(folder: str, charts: dict[str, Any], report: Callable[[str], None]) -> None:
-    """Make this Python behave like a notebook's kernel that was started in the lesson's folder.
+    """Set up this interpreter like a notebook kernel that was started in the lesson's folder.
 
     Args:
-        folder: of the lesson, such as "notebooks/04-cluster".
-        charts: the "address" of the chart library's archive, and its top-level "modules".
-        report: shows the reader what the cell is waiting for.
+        folder: The lesson's folder, such as "notebooks/04-cluster".
+        charts: The "address" of the chart library's archive, and its top-level "modules".
+        report: Callback that shows the reader what the cell is waiting for.
     """
     with ZipFile(BUNDLE) as bundle:
         bundle.extractall(
@@ -39,7 +39,7 @@ def set_up(folder: str, charts: dict[str, Any], report: Callable[[str], None]) -
     Path("/", folder).mkdir(parents=True, exist_ok=True)
     os.chdir(Path("/", folder))
     sys.meta_path.insert(0, _OnDemand(charts["address"], charts["modules"], report))
-    # Pyodide always reports one processor, but a lesson that asks means the reader's machine.
+    # Pyodide always reports one CPU, but lessons want the CPU count of the reader's machine.
     os.cpu_count = lambda: int(importlib.import_module("js").navigator.hardwareConcurrency)
     builtins.input = _no_input
     # Emscripten would open a WebSocket to whatever address the code names.
@@ -56,7 +56,7 @@ def _refuse(*_: object) -> NoReturn:
 
 
 class _OnDemand(MetaPathFinder):
-    """Installs an archive when one of its modules is first imported."""
+    """Import hook that installs an archive when one of its modules is first imported."""
 
     def __init__(
         self, address: str, modules: Collection[str], report: Callable[[str], None]
@@ -69,7 +69,7 @@ class _OnDemand(MetaPathFinder):
         if name not in self._modules:
             return
         self._report("Loading the chart library")
-        # Unpacked, because plotly opens its data files by their paths.
+        # Extract the archive, because plotly opens its data files by path.
         with ZipFile(io.BytesIO(gzip.decompress(_download(self._address)))) as archive:
             archive.extractall(sysconfig.get_path("purelib"))
         self._modules = ()

@@ -1,18 +1,18 @@
-"""Runs the cells of a lesson in a page's worker: as much of a notebook's kernel as a page needs.
+"""Run a lesson's cells in the page's web worker, like a minimal notebook kernel.
 
-A cell finds the names that earlier cells have left. What it prints and shows goes to the page at
-once, each piece as {"type": "output", "cell", "kind", ...}:
+All cells share one namespace. Whatever a cell prints or displays is sent to the page immediately,
+as messages of the form {"type": "output", "cell", "kind", ...}:
 
-| kind | and |
+| kind | other fields |
 | --- | --- |
 | "text" | "text", "stream": "stdout" or "stderr" |
-| "html" | "html": a fragment of ours, or what an object has for notebooks |
-| "chart" | "figure": what plotly.js draws, as JSON text |
-| "view" | "name", "opening": a live view, as `Channel.opening` has it |
-| "note" | "text": a remark of the page, which is not the code's own output |
+| "html" | "html": one of our fragments, or an object's HTML representation |
+| "chart" | "figure": a plotly.js figure, as JSON text |
+| "view" | "name", "opening": a live view, as returned by `Channel.opening` |
+| "note" | "text": a notice from the page, rather than output of the code |
 | "error" | "title", "text": the exception, and where it was raised |
 
-Nothing here needs a browser, and the tests run it with CPython.
+This module does not need a browser, so the tests run it with CPython.
 """
 
 from __future__ import annotations
@@ -43,12 +43,12 @@ _WAITS = ast.PyCF_ALLOW_TOP_LEVEL_AWAIT
 
 
 class Cells:
-    """The cells of one page.
+    """Runs the cells of one page in a shared namespace, `names`.
 
     Args:
-        say: sends a message to the page, given as keywords.
-        share: takes a name and a view, which the page may speak to from now on under that name;
-            returns the view's opening message.
+        say: Sends a message, given as keyword arguments, to the page.
+        share: Registers a view under a name that the page can send commands to, and returns the
+            view's opening message.
     """
 
     def __init__(self, say: Say, share: Share) -> None:
@@ -63,16 +63,17 @@ class Cells:
         self.restart()
 
     def restart(self) -> None:
-        """Forget all variables. A view keeps its lab, and works until its cell replaces it."""
+        """Clear all variables. A view keeps its lab and works until its cell replaces it."""
         self.names = {"__name__": "__main__", "display": self.display}
 
     async def run(self, cell: int, source: str, *, parameters: bool = False) -> Outcome:
-        """Run a cell, and send the page what it shows.
+        """Run a cell and send its output to the page.
 
         Args:
-            cell: which one it is.
-            source: its code.
-            parameters: whether it sets the lesson's parameters. The world is the simulation here.
+            cell: The cell's number.
+            source: The cell's code.
+            parameters: Whether this is the lesson's parameters cell. If so, `world` is forced to
+                "sim" afterward.
         """
         self._cell, self._new_views, self._output = cell, [], Output(self._put)
         file = f"<cell {cell}>"
@@ -84,7 +85,7 @@ class Cells:
                 contextlib.redirect_stderr(Stream(self._output, "stderr")),
             ):
                 await self._run(source, file)
-        except BaseException as failure:  # also sys.exit() and a canceled task end only the cell
+        except BaseException as failure:  # sys.exit() and task cancellation end only the cell, too
             if needs_machine(failure):
                 return "needs-machine"
             self._put("error", **explain(failure, file))
@@ -137,15 +138,15 @@ class Cells:
         return value
 
     def _type(self, command: str) -> None:
-        """What the line `%redis ...` does."""
+        """Run the line magic `%redis ...` and print the reply."""
         from redislab.labs.typed import find_lab, one_command
 
         print(one_command(find_lab(self.names), command))
 
-    # -- what a cell shows -------------------------------------------------------------------------
+    # -- rich output -------------------------------------------------------------------------------
 
     def display(self, *values: Any) -> None:
-        """Show values as a notebook shows them."""
+        """Display values as a notebook does."""
         for value in values:
             self._show(value)
 
@@ -155,7 +156,7 @@ class Cells:
         from redislab.views.static import recording_html
 
         output = self._output
-        if isinstance(value, Prediction):  # the page keeps the answers itself
+        if isinstance(value, Prediction):  # the page stores the answers itself
             if output.begin_block():
                 output.put("html", html=recording_html(value.recording, inline=False))
         elif isinstance(value, View):
@@ -178,7 +179,7 @@ class Cells:
 
 
 def _html(value: Any) -> str | None:
-    """What an object has for notebooks, if it has any."""
+    """Return an object's HTML representation for notebooks, or None if it has none."""
     if isinstance(value, type):
         return None
     if hasattr(value, "_repr_mimebundle_"):

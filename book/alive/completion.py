@@ -1,4 +1,4 @@
-"""Complete names in the editor of a cell, from the variables that earlier cells have left."""
+"""Code completion for the cell editor, based on the variables that earlier cells defined."""
 
 from __future__ import annotations
 
@@ -13,10 +13,10 @@ NAMES_MAX = 200
 
 
 def complete(namespace: dict[str, Any], before: str) -> tuple[int, list[dict[str, str]]]:
-    """What could follow the text before the cursor.
+    """Return the completions for the text before the cursor.
 
-    Returns where the word begins that is being written, and the names: each with "label",
-    "info" (the first line of its docstring) and "type" for a symbol beside it.
+    The result is the start index of the word being typed, and the candidates. Each candidate has a
+    "label", an "info" (the first line of its docstring) and a "type" that selects its icon.
     """
     found = _WORD.search(before)
     word = found[0] if found else ""
@@ -40,10 +40,9 @@ def complete(namespace: dict[str, Any], before: str) -> tuple[int, list[dict[str
 
 
 def _look(namespace: dict[str, Any], path: str) -> Any:
-    """What a dotted name stands for.
+    """Return the object that a dotted name refers to.
 
-    A property is not asked, for that may take time in a lab: the type that it returns is as
-    good.
+    A property resolves to its annotated return type, because evaluating it may take time in a lab.
     """
     first, *rest = path.split(".")
     value = namespace[first] if first in namespace else vars(builtins)[first]
@@ -57,7 +56,7 @@ def _look(namespace: dict[str, Any], path: str) -> Any:
 
 
 def _arguments(namespace: dict[str, Any], before: str) -> dict[str, Any]:
-    """The names of the arguments of the call that is being written."""
+    """Return the keyword argument names of the call that is being typed."""
     call = _CALL.search(before)
     if call is None:
         return {}

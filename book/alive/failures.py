@@ -1,4 +1,4 @@
-"""Explain an exception to the reader of a cell."""
+"""Format a cell's exception for the reader, and detect errors caused by browser limitations."""
 
 from __future__ import annotations
 
@@ -16,9 +16,9 @@ _UNAVAILABLE = re.compile(r"can't start new thread|emscripten does not support p
 
 
 class NeedsMachineError(Exception):
-    """The code asked for something that a browser doesn't have, such as a real socket.
+    """The code needs something that a browser doesn't have, such as a real socket.
 
-    This is no OSError, because clients would retry those.
+    This is not an OSError, because clients would retry those.
     """
 
 

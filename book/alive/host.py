@@ -1,19 +1,20 @@
-"""The Python end of the labs in a page: it runs in the page's worker and answers its requests.
+"""Request handlers for the page's web worker: the Python side of the in-browser labs.
 
-`hear` takes each request, and `post` sends messages back, both as JSON. What a request does is a
-function in `REQUESTS`, by the request's name. One more kind of request is one more function there:
+The worker passes each request to `hear`, and `post` sends messages back, both as JSON. `REQUESTS`
+maps request names to handlers. To add a request type, register another handler:
 
 ```python
 @request("run")
 async def run_cell(message: Message) -> None:
     ...
-    say(type="output", cell=message["cell"], text="...")
+    send(type="output", cell=message["cell"], text="...")
 ```
 
-It may be a coroutine. The worker hears the next request when it is done, so requests that let much
-time pass do so in steps. An exception is told to the page as {"type": "failed", "view", "text"}.
+A handler may be a coroutine. The worker handles one request at a time, so requests that advance
+time by a lot do so in steps. An exception is reported to the page as {"type": "failed", "view",
+"text"}.
 
-Nothing here needs a browser, and the tests run it with CPython as well.
+This module does not need a browser, so the tests also run it with CPython.
 """
 
 from __future__ import annotations
@@ -29,21 +30,21 @@ if TYPE_CHECKING:
 
 Message = dict[str, Any]
 Answer = Awaitable[None] | None
-Wanted = tuple[str, str, float]  # the kind of a recording, its scenario as JSON, a time in seconds
+Wanted = tuple[str, str, float]  # recording kind, scenario as JSON, time in seconds
 
 REQUESTS: dict[str, Callable[[Message], Answer]] = {}
 REHEARSED = frozenset({"hello", "press", "set", "step", "pick"})
-"""Commands to the first lab that only do what `prepare` has done, so their imports are there."""
+"""Commands for the first lab whose imports `prepare` has already loaded."""
 REHEARSAL_SECONDS = 4.0
-"""How much time passes after each of them: enough for a failover."""
+"""The time by which `prepare` advances the lab after each command: enough for a failover."""
 
 
 def post(_text: str) -> None:
-    """Send a message to the page, as JSON; the worker puts its own function here."""
+    """Send a JSON message to the page. `worker.mjs` replaces this stub with its own function."""
 
 
 def request(name: str) -> Callable[[Callable[[Message], Answer]], Callable[[Message], Answer]]:
-    """Let the page ask for this function by a name."""
+    """Return a decorator that registers a function as the handler for the named request."""
 
     def keep(answer: Callable[[Message], Answer]) -> Callable[[Message], Answer]:
         REQUESTS[name] = answer
@@ -58,9 +59,10 @@ def say(**message: Any) -> None:
 
 
 def hear(text: str) -> Answer:
-    """Take a request: {"do": its name, "view": which view it is for, ...}.
+    """Dispatch a JSON request from the page: {"do": request name, "view": target view, ...}.
 
-    Returns None when it is done, and a coroutine where that takes one.
+    Called by `worker.mjs`. Returns None if the request is complete, or a coroutine to await if its
+    handler is asynchronous.
     """
     message = json.loads(text)
     try:
@@ -89,7 +91,10 @@ def _fail(message: Message, failure: Exception) -> None:
 
 
 def is_at_hand(text: str) -> bool:
-    """Whether a request needs no modules but those that Python starts with: the first page's."""
+    """Return whether a request needs only the modules that are preloaded for the first page.
+
+    Otherwise `worker.mjs` loads the remaining modules before it dispatches the request.
+    """
     message = json.loads(text)
     if message["do"] == "tell":
         return message["message"].get("type") in REHEARSED
@@ -99,16 +104,16 @@ def is_at_hand(text: str) -> bool:
 # -- views ---------------------------------------------------------------------------------------
 
 _channels: dict[str, Channel] = {}
-# Views that are there before anybody has asked for them, by what they are asked for with: they are
-# made before the memory of Python is saved for the next start.
+# Views that are built in advance, keyed by the fields of the "open" request. They are created
+# before the memory snapshot that Python starts from is saved.
 _ready: dict[Wanted, View] = {}
 
 
 @request("open")
 def open_view(message: Message) -> None:
-    """Bring a recording to life: {"view", "kind", "scenario", "recording", "time": in seconds}.
+    """Resume a recording as a live view: {"view", "kind", "scenario", "recording", "time"}.
 
-    Scenario and recording are JSON as text.
+    "scenario" and "recording" are JSON text, and "time" is in seconds.
     """
     from redislab.views.alive import take_over
 
@@ -118,7 +123,7 @@ def open_view(message: Message) -> None:
 
 
 def share(name: str, view: View) -> Message:
-    """Let the page speak to a view under a name; returns the view's opening message."""
+    """Register a view under a name that the page can address, and return its opening message."""
     from redislab.views.channel import Channel
 
     _channels[name] = Channel(view, lambda told: say(type="view", view=name, message=told))
@@ -131,24 +136,25 @@ def _key(message: Message) -> Wanted:
 
 @request("tell")
 def tell_view(message: Message) -> None:
-    """A reader has done something to a view: {"view", "message": what `Channel.take` takes}."""
+    """Pass a reader's command to a view: {"view", "message": the input of `Channel.take`}."""
     _channels[message["view"]].take(message["message"])
 
 
 @request("close")
 def close_view(message: Message) -> None:
-    """Nobody looks at a view any more: {"view"}."""
+    """Close the channel of a view that the page no longer shows: {"view"}."""
     channel = _channels.pop(message["view"], None)
     if channel is not None:
         channel.close()
 
 
 def prepare(kind: str, scenario: str, time: float) -> None:
-    """Have a view ready for the page that will ask for just this.
+    """Build the first page's view in advance, for the memory snapshot (see `snapshot.mjs`).
 
-    On another one everything is done once that its readers may do: what that imports is there then.
+    First run every action that a reader can take on a throwaway copy of the view, so that all
+    modules those actions need are imported.
     """
-    import redislab.views.errors  # noqa: F401 - `_fail` needs it
+    import redislab.views.errors  # noqa: F401 - `_report_failure` needs it
     from redislab.views.alive import revive
     from redislab.views.channel import Channel
 
@@ -173,8 +179,8 @@ _notebook: Cells | None = None
 
 
 def notebook() -> Cells:
-    """The cells of the page, once one of them is to run."""
-    global _notebook  # noqa: PLW0603 - a page has one
+    """Return the page's `Cells`, creating it on first use."""
+    global _notebook  # noqa: PLW0603 - one per page
     if _notebook is None:
         from book.alive.cells import Cells
 
@@ -184,7 +190,7 @@ def notebook() -> Cells:
 
 @request("set up")
 def set_up_cells(message: Message) -> None:
-    """Prepare a new worker for cells: {"folder", "charts"}, as `browser.set_up` takes them."""
+    """Prepare a new worker for cells: {"folder", "charts"}, as for `browser.set_up`."""
     from book.alive.browser import set_up
 
     def report(text: str) -> None:
@@ -195,13 +201,13 @@ def set_up_cells(message: Message) -> None:
 
 @request("restart")
 def restart_cells(_message: Message) -> None:
-    """Forget what the cells have left, so that the lesson can run from the top."""
+    """Clear the cells' variables, so that the lesson can run from the top."""
     notebook().restart()
 
 
 @request("run")
 async def run_cell(message: Message) -> None:
-    """Run a cell: {"cell": its number, "source", "parameters": whether it sets the lesson's}."""
+    """Run a cell: {"cell": number, "source", "parameters": whether it is the parameters cell}."""
     outcome = await notebook().run(
         message["cell"], message["source"], parameters=message.get("parameters", False)
     )
@@ -210,7 +216,7 @@ async def run_cell(message: Message) -> None:
 
 @request("complete")
 def complete_name(message: Message) -> None:
-    """Tell what could follow: {"before": the text before the cursor, "number": of the question}."""
+    """Reply with completions: {"before": the text before the cursor, "number": request ID}."""
     from book.alive.completion import complete
 
     start, names = complete(notebook().names, message["before"])
@@ -219,7 +225,10 @@ def complete_name(message: Message) -> None:
 
 @request("needs")
 def name_needs(message: Message) -> None:
-    """Tell which cells an answer needs: {"source", "before": those above it, "number"}."""
+    """Reply with the cells that an answer depends on: {"source", "before", "number"}.
+
+    "before" holds the source code of the cells above the answer.
+    """
     from book.alive.syntax import needed
 
     found = needed(message["source"], message["before"])
@@ -236,7 +245,7 @@ def _reply(message: Message, **fields: Any) -> None:
 @request("open sheet")
 def open_sheet(message: Message) -> None:
     """Forget the variables of the previous sheet, and reply when Python is ready: {"number"}."""
-    import redislab.sheets  # noqa: F401 - now, while the student reads
+    import redislab.sheets  # noqa: F401 - import it early, while the student reads
 
     notebook().restart()
     _reply(message)
@@ -244,7 +253,7 @@ def open_sheet(message: Message) -> None:
 
 @request("prepare cell")
 def prepare_sheet_cell(message: Message) -> None:
-    """Reply with what has to run before a sheet's cell: {"source", "before", "answer", "number"}.
+    """Reply with the cells to run before a sheet's cell: {"source", "before", "answer", "number"}.
 
     "answer" names the variable that the cell has to set. Its old value is dropped, so that a check
     cannot pass on an answer that is no longer in the notebook.

@@ -13,27 +13,27 @@ from typing import Any
 LINES_MAX = 1000
 CHARACTERS_MAX = 100_000
 BLOCKS_MAX = 50
-"""A block is a table, a chart, a view, or a stretch of text on one stream."""
+"""The limit on output blocks: tables, charts, views, or runs of text on one stream."""
 MARKUP_MAX = 5_000_000
-"""Characters of HTML and chart data."""
+"""The limit on characters of HTML and chart data."""
 
 
 class Output:
-    """The output of one run of a cell.
+    """The size-limited output of one run of a cell.
 
     Args:
-        send: takes the kind of a piece of output, and its fields as keywords.
+        send: Called with the kind of each piece of output, and its fields as keyword arguments.
     """
 
     def __init__(self, send: Callable[..., None]) -> None:
         self._send = send
         self._lines = self._characters = self._blocks = self._markup = 0
-        self._stream: str | None = None  # of the last block, if that is text
+        self._stream: str | None = None  # the stream of the last block, if that is text
         self._pending = ""
         self._is_full = False
 
     def write(self, stream: str, text: str) -> None:
-        """Print text on "stdout" or "stderr". It is sent when its line is complete."""
+        """Write text to "stdout" or "stderr". The text is buffered until its line is complete."""
         if not text or (stream != self._stream and not self.begin_block()) or self._is_full:
             return
         self._stream = stream
@@ -49,13 +49,13 @@ class Output:
             self.flush()
 
     def flush(self) -> None:
-        """Send the beginning of a line."""
+        """Send the buffered text, even if its line is incomplete."""
         if self._pending:
             text, self._pending = self._pending, ""
             self._send("text", text=text, stream=self._stream)
 
     def begin_block(self) -> bool:
-        """Count one more block, and return whether there is room for it."""
+        """Start a new output block, and return whether it is within the limits."""
         self.flush()
         self._stream = None
         self._blocks += 1
@@ -64,7 +64,7 @@ class Output:
         return not self._is_full
 
     def put(self, kind: str, **fields: Any) -> None:
-        """Send the content of the block that was just begun."""
+        """Send the content of the block that `begin_block` just started."""
         self._markup += sum(len(value) for value in fields.values() if isinstance(value, str))
         if self._markup > MARKUP_MAX:
             self._cut(f"{MARKUP_MAX // 1_000_000} MB")
@@ -80,22 +80,22 @@ class Output:
 
 
 class Stream(io.TextIOBase):
-    """Stands in for `sys.stdout` or `sys.stderr` while a cell runs."""
+    """A replacement for `sys.stdout` or `sys.stderr` while a cell runs."""
 
     def __init__(self, output: Output, name: str) -> None:
         self._output = output
         self._name = name
 
     def write(self, text: str) -> int:
-        """Print text."""
+        """Write text to the cell's output."""
         self._output.write(self._name, text)
         return len(text)
 
     def flush(self) -> None:
-        """Send the beginning of a line."""
+        """Send the buffered text, even if its line is incomplete."""
         self._output.flush()
 
 
 def _lines(text: str) -> list[str]:
-    """Split after each line feed. `str.splitlines` also splits at characters that break no line."""
+    """Split after each line feed only, unlike `str.splitlines`, which has more separators."""
     return io.StringIO(text, newline="\n").readlines()

@@ -1,4 +1,4 @@
-"""Read a cell's code without running it: translate `%redis`, and find the cells it depends on."""
+"""Static analysis of cell code: translate `%redis`, and find the cells that a cell depends on."""
 
 from __future__ import annotations
 
@@ -11,9 +11,9 @@ from typing import NamedTuple
 
 
 def plain(source: str) -> str:
-    """Return a cell's code as Python reads it: with `%redis` as a call.
+    """Return a cell's code as plain Python, with `%redis` translated to a function call.
 
-    Raises SyntaxError for other commands of IPython, which a page does not have.
+    Raises SyntaxError for other IPython commands, which the page does not support.
     """
     lines = source.splitlines()
     for number, line in enumerate(lines):
@@ -40,10 +40,11 @@ def _begins(lines: list[str]) -> bool:
 
 
 def needed(source: str, before: Sequence[str]) -> list[int]:
-    """Return which of the cells before one it needs, so that an answer need not run them all.
+    """Return the indexes of the earlier cells that must run before `source`.
 
-    These are the cells that import or define what it names, and all that mention a variable of it,
-    for they may have changed what that stands for; and what those need in turn.
+    These are the cells that import or define a name that it reads, and all cells that mention one
+    of its variables, because they may have mutated the value. Dependencies are followed
+    transitively.
     """
     mentions = [_mentions(text) for text in before]
     fixed = set[str]().union(*(names.fixed for names in mentions))
@@ -58,10 +59,10 @@ def needed(source: str, before: Sequence[str]) -> list[int]:
 
 
 def defining(source: str, before: Sequence[str], defined: AbstractSet[str]) -> list[int]:
-    """Return which of the cells before one must run so that the names that it reads exist.
+    """Return the indexes of the earlier cells that must run to define the names `source` reads.
 
-    For each name that is not yet defined, this is the nearest cell that binds it, and the cells
-    that this one needs in turn.
+    For each name that is not yet defined, this is the nearest cell that binds it, plus the cells
+    that this cell depends on.
     """
     names = _mentions(source)
     missing = names.read - names.bound - defined
@@ -77,11 +78,11 @@ def defining(source: str, before: Sequence[str], defined: AbstractSet[str]) -> l
 class _Names(NamedTuple):
     read: frozenset[str]
     bound: frozenset[str]
-    fixed: frozenset[str]  # by an import, a definition, or a constant
+    fixed: frozenset[str]  # bound by an import, a definition, or a constant
 
 
 def _mentions(source: str) -> _Names:
-    """Return the names that a cell reads and binds; none for one that cannot be read."""
+    """Return the names that a cell reads and binds, or empty sets if it has a syntax error."""
     try:
         tree = ast.parse(plain(source))
     except SyntaxError:

@@ -1,6 +1,6 @@
-"""A Sphinx extension: formulas become MathML, which browsers draw by themselves.
+"""Sphinx extension that renders formulas as MathML, which browsers display natively.
 
-So a page with formulas works with the network off and has no math script to load.
+Pages with formulas therefore work offline and load no math script.
 """
 
 from typing import Any
@@ -11,7 +11,7 @@ from sphinx.application import Sphinx
 
 
 def setup(app: Sphinx) -> dict[str, bool]:
-    """Register with Sphinx."""
+    """Register the MathML renderer with Sphinx."""
     app.add_html_math_renderer(
         "mathml",
         inline_renderers=(visit_math, None),
@@ -21,13 +21,13 @@ def setup(app: Sphinx) -> dict[str, bool]:
 
 
 def visit_math(translator: Any, node: nodes.math) -> None:
-    """Write a formula within a line."""
+    """Render an inline formula."""
     translator.body.append(tex2mathml(node.astext()))
     raise nodes.SkipNode
 
 
 def visit_math_block(translator: Any, node: nodes.math_block) -> None:
-    """Write a formula on a line of its own, with an anchor if it has a label."""
+    """Render a display formula, with an anchor if it has a label."""
     translator.body.append(translator.starttag(node, "div", CLASS="lab-formula"))
     translator.body.append(tex2mathml(node.astext(), as_block=True))
     translator.body.append("</div>\n")

@@ -1,21 +1,21 @@
-"""What turns notebooks and pages into the website: run, make static, assemble, build, serve.
+"""Build tools for the website: run the notebooks, generate the pages, and serve them.
 
-Begin with `build.py`. `lessons.py` reads the table of contents, and `minutes.py` estimates how long
-a reader takes for a lesson. `crew.py` runs what is due in the order of `schedule.py`, and
-`execute.py` runs one notebook and keeps the run. `depends.py` knows what a run depends on, because
-`recorder/sitecustomize.py` wrote it down in the kernel and in every Python program that the kernel
-started.
+Start with `build.py`. `lessons.py` reads the table of contents, and `minutes.py` estimates each
+lesson's reading time. `runner.py` runs the out-of-date lessons in the order that `schedule.py`
+chooses, and `execute.py` runs one notebook and caches the result. `dependencies.py` determines what
+a run depends on, from the logs that `recorder/sitecustomize.py` writes in the kernel and in every
+Python process that the kernel starts.
 
-`outputs.py` makes outputs work without a kernel, `notices.py` speaks for a lesson that failed or
-has not run, `site.py` lays out what Jupyter Book reads, and `inserts.py` adds a recording and a
-table to pages that are not notebooks. `pages.py` keeps Sphinx alive between two lessons, so each
-costs a second instead of ten. `credits.py` generates the credits page and collects the license
-texts, and `manifest.py` lists the files that a reader needs offline.
+`outputs.py` makes outputs work without a kernel, `notices.py` adds a notice to a lesson that failed
+or has not run, `site.py` assembles the sources for Jupyter Book, and `inserts.py` adds a recording
+and a table to Markdown pages. `pages.py` keeps Sphinx running between lessons, so each costs one
+second instead of ten. `credits.py` generates the credits page and collects the license texts, and
+`manifest.py` lists the files that a reader needs offline.
 
-`serve.py` serves the site. While lessons run it sends `building.js` along, so the files of the site
-know nothing of it.
+`serve.py` serves the site. While lessons are running, it injects `building.js` into its responses,
+so the site's files never contain that script.
 
-`alive.py` builds what runs labs and cells in a browser, from the Python files that `bundle.py`
-collects and the modules that `editor.py` publishes. `install.py` installs the Python packages,
-`node.py` provides Node.js and npm packages, and `jslint.py` checks the JavaScript.
+`alive.py` builds the runtime for labs and cells in the browser, from the Python files that
+`bundle.py` collects and the modules that `editor.py` publishes. `install.py` installs the Python
+packages, `node.py` provides Node.js and npm packages, and `jslint.py` checks the JavaScript.
 """

@@ -1,13 +1,13 @@
-"""Make what lets the labs of the website run in a reader's browser.
+"""Build the Pyodide runtime that runs the website's labs and cells in a reader's browser.
 
-Python itself comes from Pyodide: npm fetches the version that `book/alive/package-lock.json`
-names. Its library and the packages are compiled once, here, and the memory that Python has with the
-first page's lab in it is saved, so that a browser starts from there. All of it lands in
-`_build/alive`, and is made again only when something in it has changed. A machine without Node.js
-or without a network builds a website whose recordings play, and whose labs do not run.
+npm fetches the Pyodide version that `book/alive/package-lock.json` pins. The standard library and
+the packages are compiled to bytecode once, here. A snapshot of Python's memory, with the first
+page's lab loaded, is saved for browsers to start from. The output goes to `_build/alive` and is
+rebuilt only when an input changes. Without Node.js or a network, the website's recordings still
+play, but its labs do not run.
 
-Files are named by their content, so a browser may keep them for good. `alive.json` tells the pages
-their names and sizes; without labs it is an empty object.
+File names contain a content hash, so browsers can cache the files forever. `alive.json` lists their
+names and sizes for the pages; without labs it is an empty object.
 """
 
 import gzip
@@ -27,25 +27,25 @@ from book.tools.inserts import first_lab
 from book.tools.node import install
 
 FOLDER = "alive"
-"""Where the files are on the website."""
+"""The website folder that holds the runtime's files."""
 
 LIST = "alive.json"
-"""What tells the pages of the others."""
+"""The file that lists the runtime's other files for the pages."""
 
 ALWAYS = ("_pyodide", "pyodide", "encodings", "asyncio", "importlib")
-"""What Python may need before it has run a line, of which another browser may need more."""
+"""Packages that are always preloaded in full, since startup imports can differ by browser."""
 
 NODE_SECONDS_MAX = 600
 
 
 class AliveError(Exception):
-    """The labs cannot be made; the message says why in a line."""
+    """The browser runtime cannot be built; the one-line message gives the reason."""
 
 
 def make(root: Path) -> Path:
-    """Return the folder with the files for the website, made anew if something has changed.
+    """Return the folder with the runtime's files, rebuilding it if an input has changed.
 
-    Raises AliveError.
+    Raises RuntimeBuildError if the build fails.
     """
     ours, built = root / "book" / "alive", root / "_build" / "alive"
     first = json.dumps(first_lab(root / "_build"))
@@ -71,10 +71,11 @@ def make(root: Path) -> Path:
 
 
 def _python(ours: Path, built: Path) -> Path:
-    """Return a folder with what stays as it is when only redislab changes.
+    """Return a cached folder with the parts that do not change when only redislab changes.
 
-    `library.zip` has Python's own library and the packages as bytecode; that, the program and its
-    script are also there as the website has them.
+    `library.zip` holds the standard library and the third-party packages as bytecode. The folder
+    also holds the compressed files for the website: that library, Pyodide's WebAssembly and script,
+    and the chart library.
     """
     pyodide = built / "node_modules" / "pyodide"
     about = [(ours / "bytecode.mjs").read_bytes(), (pyodide / "package.json").read_bytes()]
@@ -101,7 +102,7 @@ def _python(ours: Path, built: Path) -> Path:
 
 
 def _lay_out(ours: Path, built: Path, python: Path, folder: Path) -> None:
-    """Write the website's files under names that tell their content, and the list of them."""
+    """Write the website's files under content-hashed names, and the index that lists them."""
     sizes: dict[str, int] = {}
 
     def put(stem: str, content: bytes, ending: str = "bin") -> str:
@@ -112,14 +113,14 @@ def _lay_out(ours: Path, built: Path, python: Path, folder: Path) -> None:
 
     # Modules end in .js, because nginx does not know .mjs and browsers refuse a module of unknown
     # type.
-    # Packed here: not every server packs what it sends. The ending is one that no server takes for
-    # a packed file, or it would have the browser unpack it.
+    # Files are compressed here, because not every server compresses responses. They end in .bin so
+    # that no server marks them as compressed, which would make the browser decompress them.
     files = {name: put(name, (python / f"{name}.bin").read_bytes()) for name in _PYTHONS}
     pyodide = built / "node_modules" / "pyodide"
     files["loader"] = put("loader", (pyodide / "pyodide.mjs").read_bytes(), "js")
     files["redislab"] = put("redislab", _packed((built / "redislab.zip").read_bytes()))
     files["memory"] = put("memory", _packed((built / "memory.bin").read_bytes()))
-    # What the first lab imports: on a slow line, Python starts from that.
+    # The modules that the first lab imports. On a slow connection, Python starts from only these.
     modules = set(json.loads((built / "memory.json").read_text(encoding="utf-8")))
     for name, whole in (("library", python / "library.zip"), ("redislab", built / "redislab.zip")):
         some = {file: data for file, data in _contents(whole).items() if _is_for(file, modules)}
@@ -134,7 +135,7 @@ def _lay_out(ours: Path, built: Path, python: Path, folder: Path) -> None:
         "sizes": sizes,
         "versions": {name: metadata.version(name) for name in bundle.library_distributions()},
         "chartModules": json.loads((python / "charts.json").read_text(encoding="utf-8")),
-        # What Pyodide wants to know of packages: that there are none but ours.
+        # A Pyodide lock file that lists no packages, since we bundle our own.
         "lock": {"info": lock["info"], "packages": {}},
     }
     about |= lay_out(ours, pyodide.parent, put)
@@ -150,7 +151,7 @@ def _is_for(file: str, modules: set[str]) -> bool:
 
 
 def _recipe() -> list[bytes]:
-    """Return what decides the content of the files besides our own sources."""
+    """Return the inputs other than our sources that affect the output: tools and versions."""
     tools = [Path(__file__).with_name(f"{name}.py") for name in ("alive", "bundle", "editor")]
     versions = [f"{name}=={metadata.version(name)}" for name in bundle.distributions()]
     return [tool.read_bytes() for tool in tools] + [version.encode() for version in versions]
@@ -164,7 +165,7 @@ def _digest(*parts: bytes) -> str:
 
 
 def _once(folder: Path, fill: Callable[[Path], None]) -> Path:
-    """Have this folder filled, unless it is there, and take its forerunners away."""
+    """Create and fill a folder unless it exists, deleting its older versions first."""
     if not folder.exists():
         kind = folder.name.partition("-")[0]
         for old in folder.parent.glob(f"{kind}-*"):
@@ -177,7 +178,7 @@ def _once(folder: Path, fill: Callable[[Path], None]) -> Path:
 
 
 def _zip(files: Mapping[str, bytes]) -> bytes:
-    """Return files as an archive, the same bytes for the same files. It is packed as a whole."""
+    """Return a reproducible, uncompressed ZIP archive. It is later compressed as a whole."""
     packed = io.BytesIO()
     with ZipFile(packed, "w", ZIP_STORED) as target:
         for name, content in sorted(files.items()):
@@ -199,7 +200,7 @@ def _pack(source: Path, target: Path) -> None:
 
 
 def _node(script: Path, *arguments: object) -> None:
-    """Run a script of ours. Raises AliveError."""
+    """Run one of our scripts with Node.js. Raises RuntimeBuildError if it fails."""
     words = ["node", str(script), *map(str, arguments)]
     try:
         done = subprocess.run(

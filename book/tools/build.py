@@ -1,11 +1,12 @@
-"""Build the website: run the lessons that have changed, and make pages of them.
+"""Build the website: run the lessons that have changed, and generate their pages.
 
     python -m book.tools.build [--world live] [--every-world] [--quick] [--jobs 4] [--serve]
 
-With `--serve` the website can be read as soon as its first lesson has run. The others appear one
-by one, and it is served until Ctrl-C. There is a website also when a notebook fails, when an output
-would be dead on a page, or when Jupyter Book warns of a broken link. The page shows what failed,
-the build names it at its end, and the exit code is 1. The same goes for labs that cannot be built.
+With `--serve`, the website is available as soon as its first lesson has run. The others appear one
+by one, and the server runs until Ctrl-C. The website is built even if a notebook fails, an output
+cannot work on a static page, or Jupyter Book warns of a broken link. In that case the page shows
+what failed, the build lists the problems at the end, and the exit code is 1. The same applies if
+the labs cannot be built.
 """
 
 import argparse
@@ -47,9 +48,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument("--serve", action="store_true", help="serve the website, until Ctrl-C")
     parser.add_argument("--port", type=int, default=8000, help="where to serve it")
     options = parser.parse_args(arguments)
-    # To be told to end is the same as Ctrl-C: nothing that was started stays behind.
+    # Treat SIGTERM like Ctrl-C, so that no child process is left behind.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    # Dozens of processes import the package, and each would compile it anew.
+    # Dozens of processes import the package, and without cached bytecode each would recompile it.
     os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
     terminal = Terminal()
     with tempfile.TemporaryDirectory(
@@ -89,7 +90,7 @@ def _build(options: argparse.Namespace, terminal: Terminal) -> int:
         terminal.now("Making the pages")
     problems = site.update(crew.runs)
     site.close()
-    # Last, and alone: lessons that measure the machine have run.
+    # Build the labs last, so that they cannot disturb lessons that measure performance.
     terminal.now("Making the labs of the pages")
     labs_problem = site.add_labs()
     problems = [run.error for run in runs if run.error] + problems
@@ -127,7 +128,7 @@ def _prepare_node(root: Path, terminal: Terminal) -> str:
 
 
 class ServedSite:
-    """The website as it is served while lessons run; a `Stage` for the crew."""
+    """The website while it is served during the build; the lesson runner's `Preview`."""
 
     def __init__(
         self, site: Site, worlds: Mapping[str, str], port: int, terminal: Terminal
@@ -142,7 +143,7 @@ class ServedSite:
         self._shown: set[str] = set()
 
     def update(self, runs: Mapping[tuple[str, str], Run]) -> None:
-        """Make pages of these runs, and open the website when it has its first lesson."""
+        """Build the pages for these runs, and start the server once the first lesson is ready."""
         self._site.update(runs)
         self._shown = {name for name, world in runs if self._worlds[name] == world}
         if self._shown and not self.address:
@@ -153,7 +154,7 @@ class ServedSite:
             self._terminal.say(f"\nThe book is at {self.address}\n")
 
     def tell(self, running: Mapping[Job, float], waiting: Sequence[Job], seconds: float) -> None:
-        """Tell the pages which lessons have none yet, and how long that will last."""
+        """Publish which lessons have no page yet, and the estimated time left."""
         left = {name: 0.0 for name in self._worlds if name not in self._shown}
         left |= {job.lesson.name: one for job, one in running.items() if job.lesson.name in left}
         waits = {job.lesson.name for job in waiting}
@@ -167,11 +168,11 @@ class ServedSite:
         }
 
     def opened(self) -> Sequence[str]:
-        """Return the names of the lessons that readers have opened, the latest at the end."""
+        """Return the names of the lessons that readers have opened, most recent last."""
         return self._building.opened
 
     def finish(self) -> None:
-        """Tell the pages that all lessons are there."""
+        """Report to the pages that all lessons are ready."""
         self.tell({}, [], 0)
         self._building.finished = True
 
@@ -181,7 +182,7 @@ def _shown_world(lesson: Lesson, world: str | None) -> str:
 
 
 def _end_what_runs() -> None:
-    """End the kernels and whatever else this process has started; labs end with their kernels."""
+    """Kill the kernels and all other child processes. Labs exit with their kernels."""
     import psutil
 
     for child in psutil.Process().children():
@@ -192,5 +193,5 @@ def _end_what_runs() -> None:
 if __name__ == "__main__":
     code = main()
     sys.stdout.flush()
-    # Threads that were waiting for a kernel are not waited for.
+    # Exit without joining threads that are still waiting for a kernel.
     os._exit(code)

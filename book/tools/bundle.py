@@ -22,7 +22,7 @@ from redislab.sheets.catalog import SHEETS
 
 CHARTS = "plotly"
 LESSON_FILES = "notebooks"
-"""The folder of the bundle with the data files that lie beside the lessons."""
+"""The bundle's folder for the data files that sit next to the lessons."""
 
 PYODIDE = {
     "python_version": "3.14",
@@ -48,12 +48,12 @@ def distributions() -> list[str]:
 
 
 def library_distributions() -> list[str]:
-    """Return what redislab requires, directly or not."""
+    """Return the names of redislab's direct and transitive dependencies."""
     return _closure(_requirements("redislab"))
 
 
 def chart_distributions() -> list[str]:
-    """Return the chart library, and what it requires that redislab does not."""
+    """Return the chart library and those of its dependencies that redislab does not share."""
     present = library_distributions()
     return [name for name in _closure([CHARTS]) if name not in present]
 

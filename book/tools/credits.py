@@ -18,7 +18,7 @@ from book.tools.bundle import distributions
 
 PAGE = "book/credits"
 FOLDER = "licenses"
-"""Where the license texts are on the website."""
+"""The website folder that holds the license texts."""
 
 _LICENSE_FILE = re.compile(r"licen[cs]e|copying|notice|authors", re.IGNORECASE)
 _URL_LABELS = ("homepage", "source", "repository", "code", "documentation")
@@ -54,7 +54,7 @@ class Credit:
 
 @dataclass(frozen=True)
 class Section:
-    """A table of the page, with the paragraph above it."""
+    """A section of the credits page: a title, a paragraph and a table."""
 
     title: str
     introduction: str
@@ -136,7 +136,7 @@ class Catalog:
         self._locked: dict[str, Any] = json.loads(lock.read_text(encoding="utf-8"))["packages"]
 
     def listed(self, kind: str) -> list[Credit]:
-        """Return the components that `credits.toml` describes in full."""
+        """Return the components of one kind that `credits.toml` describes in full."""
         return [
             Credit(
                 name=entry["name"],
@@ -149,7 +149,7 @@ class Catalog:
         ]
 
     def npm_packages(self) -> list[str]:
-        """Return the names of the npm packages that reach the site."""
+        """Return the names of the npm packages that the site ships."""
         found: set[str] = set()
         pending = list(self._locked[""]["dependencies"])
         while pending:
@@ -161,7 +161,7 @@ class Catalog:
         return sorted(found)
 
     def npm_package(self, name: str) -> Credit:
-        """Describe an npm package. Its text is there only once the labs have been built."""
+        """Return the credit for an npm package. Its license text exists only after a labs build."""
         locked = self._locked[f"node_modules/{name}"]
         files = (self._node_modules / name).glob("*")
         own = sorted(path for path in files if path.is_file() and _LICENSE_FILE.match(path.name))
@@ -172,7 +172,7 @@ class Catalog:
         return Credit(name, locked["version"], locked["license"], url, text)
 
     def distribution(self, name: str) -> Credit:
-        """Describe an installed Python distribution."""
+        """Return the credit for an installed Python distribution."""
         found = metadata.distribution(name)
         own = [
             Path(str(file.locate()))

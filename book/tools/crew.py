@@ -1,7 +1,7 @@
-"""Run all lessons that are due, side by side where they may, and say what is going on.
+"""Run all out-of-date lessons, in parallel where possible, and report progress.
 
-Each lesson has a thread here and a kernel of its own. The loop below decides what starts, after
-every event: a lesson that has run, or pages that are made.
+Each lesson has its own thread and its own kernel. The main loop decides what to start after every
+event: a lesson has finished, or the pages have been updated.
 """
 
 import threading
@@ -21,29 +21,29 @@ from book.tools.terminal import Terminal, duration, roughly
 
 
 class Stage(Protocol):
-    """Where lessons are shown while others run: the website that is served already."""
+    """A website that is already being served while lessons are still running."""
 
     ready: bool
     """Whether readers can open the website."""
 
     def update(self, runs: Mapping[tuple[str, str], Run]) -> None:
-        """Make pages of these runs. Called in a thread of its own, once at a time."""
+        """Build the pages for these runs. Called in a separate thread, never concurrently."""
 
     def tell(self, running: Mapping[Job, float], waiting: Sequence[Job], seconds: float) -> None:
-        """Hear which lessons run, each for how many seconds still, which wait, and how long it is.
+        """Receive the running jobs with their remaining seconds, and the waiting jobs.
 
-        `seconds` is how long all of them together will take.
+        `seconds` is the estimated time until all of them are done.
         """
 
     def opened(self) -> Sequence[str]:
-        """Return the names of the lessons that readers have opened, the latest at the end."""
+        """Return the names of the lessons that readers have opened, most recent last."""
 
 
 class Crew:
-    """Runs lessons, at most `at_a_time` beside each other, and those that measure alone.
+    """Runs up to `max_parallel` lessons at once; lessons that measure performance run alone.
 
-    Virtual time measures no machine, and does not mind company. In a `quick` build nobody reads the
-    figures: all lessons are brief, and run side by side.
+    The sim world uses virtual time, so its runs never need the machine to themselves. In a `quick`
+    build the measurements don't matter, so all lessons are shortened and run in parallel.
     """
 
     def __init__(
@@ -65,14 +65,14 @@ class Crew:
         self._waiting: list[Job] = []
         self._running: dict[Job, float] = {}
         self._done = 0
-        # What happened in a thread: what it worked on, and what came of it.
+        # Results from worker threads: the job (None for a page update) and its outcome.
         self._events: SimpleQueue[tuple[Job | None, Run | BaseException | None]] = SimpleQueue()
         self._had_company: set[Job] = set()
         self._updating = False
         self._news = True
 
     def run(self, wanted: Sequence[tuple[Lesson, str]]) -> list[Run]:
-        """Run each (lesson, world) unless its run is kept; return the runs in the same order."""
+        """Run each (lesson, world) that has no valid cached run; return all runs in order."""
         self._take_kept(wanted)
         while self._waiting or self._running or self._updating or (self._stage and self._news):
             self._start_what_can()
@@ -90,7 +90,7 @@ class Crew:
         return [self.runs[lesson.name, world] for lesson, world in wanted]
 
     def _take_kept(self, wanted: Sequence[tuple[Lesson, str]]) -> None:
-        """Use the runs of which nothing has changed, and say why the others are due."""
+        """Load the valid cached runs, queue the other lessons, and print why they must run."""
         reasons: Counter[str] = Counter()
         for lesson, world in wanted:
             run, reason = kept(self._root, lesson, world, brief=self._quick)
@@ -116,12 +116,12 @@ class Crew:
         if self._stage and self._news and not self._updating and not measuring:
             self._updating, self._news = True, False
             self._in_thread(None, partial(self._stage.update, dict(self.runs)))
-        # While a reader waits for the website, only one lesson runs beside the making of its pages.
+        # While a reader waits for the website, only one lesson runs alongside the page build.
         at_a_time = 1 if self._stage and not self._stage.ready else self._at_a_time
         opened = self._stage.opened() if self._stage else ()
         for job in next_jobs(self._waiting, list(self._running), at_a_time, opened):
             if job.alone and self._updating:
-                break  # making pages is work, too
+                break  # building pages would disturb the measurement
             self._waiting.remove(job)
             if self._running:
                 self._had_company |= {job, *self._running}
@@ -130,7 +130,7 @@ class Crew:
             self._in_thread(job, partial(run_now, self._root, job.lesson, job.world, brief))
 
     def _in_thread(self, job: Job | None, work: Callable[[], Run | None]) -> None:
-        """Do some work in a thread, which does not keep this process from ending."""
+        """Run `work` in a daemon thread, and post its result or exception as an event."""
 
         def do() -> None:
             try:
@@ -144,7 +144,7 @@ class Crew:
     def _end(self, job: Job, run: Run) -> None:
         del self._running[job]
         if run.error and job in self._had_company and not job.again:
-            # A busy machine makes labs wait too long. That is not the lesson's fault.
+            # A busy machine can make labs time out, which is not the lesson's fault.
             self._waiting.append(replace(job, alone=True, again=True))
             self._terminal.say(
                 f"         {_name(job)}  failed beside others; runs once more, alone"
@@ -184,6 +184,6 @@ def _lessons(count: int) -> str:
 
 
 def _name(job: Job) -> str:
-    """The title of a lesson; the world, too, if it is not the one that readers see."""
+    """Return the lesson's title, plus the world if it is not the lesson's default."""
     title = job.lesson.title
     return title if job.world == job.lesson.world else f"{title} ({job.world})"

@@ -1,9 +1,9 @@
-"""What the run of a lesson depends on: known from what its kernel read and started, not guessed.
+"""Track the files, packages and programs that a lesson's run depends on, to validate its cache.
 
-`recorder/sitecustomize.py` writes that down in the kernel and in every Python program that the
-kernel starts. Here it becomes `Needs`: each file of the project with a digest, each package with
-its version, each program with its size and date. What was looked for in vain belongs to it, for it
-may be there next time. A run is used again while none of it has changed.
+`recorder/sitecustomize.py` logs them in the kernel and in every Python process that the kernel
+starts. This module turns the logs into `Dependencies`: each project file with a digest, each
+package with its version, and each program with its size and modification time. Failed lookups count
+too, because they may succeed next time. A run is reused as long as none of this has changed.
 """
 
 import hashlib
@@ -24,21 +24,26 @@ RECORDER = Path(__file__).parent / "recorder"
 MISSING = "missing"
 
 NO_PART = (".venv/", "_build/", "redislab/views/static/")
-"""Files of the project that no run depends on: packages, which are told by their versions, what the
-build makes, and the scripts of the views, which a page loads from the site and not from its run."""
+"""Project paths that never count as dependencies.
+
+Packages are tracked by version, `_build` is output, and pages load the views' scripts from the site
+rather than from a run.
+"""
 
 
 ORDINARY = {"uname"}
-"""Programs that Python's own library asks about the machine."""
+"""Programs that the standard library runs to get information about the machine."""
 
 
 @dataclass(frozen=True)
 class Needs:
-    """What a run read and started, and in which state each of it was.
+    """The files, packages and programs that a run used, with a fingerprint of each.
 
-    `files` are those of the project, by their path in it; `packages` are modules by their first
-    name, with the packages that bring them; `programs` are names or paths. `surroundings` are
-    Python, the system, and the variables that set something in the package.
+    Attributes:
+        files: Digests of project files, by relative path.
+        packages: Distributions and their versions, by top-level module name.
+        programs: Resolved path, size and modification time, by program name or path.
+        surroundings: The Python version, the platform, and the REDISLAB_* environment variables.
     """
 
     files: Mapping[str, str]
@@ -47,7 +52,7 @@ class Needs:
     surroundings: str
 
     def changes(self, root: Path) -> list[str]:
-        """Return the names of all that is not as it was: an empty list if a run can be kept."""
+        """Return the names of the dependencies that have changed; empty if the run is valid."""
         then, now = self, needs(root, self.files, self.packages, self.programs)
         changed = [
             name
@@ -63,7 +68,7 @@ class Needs:
 
 
 def recording(root: Path, notes: Path) -> dict[str, str]:
-    """Return the variables by which a kernel writes down what it depends on, in a folder."""
+    """Return the environment variables that make a kernel log its dependencies to a folder."""
     behind = os.environ.get("PYTHONPATH")
     return {
         "PYTHONPATH": os.pathsep.join([str(RECORDER), *([behind] if behind else [])]),
@@ -73,9 +78,10 @@ def recording(root: Path, notes: Path) -> dict[str, str]:
 
 
 def noted(root: Path, notes: Path, started: float) -> Needs:
-    """Read what a kernel and its programs have written down since `started` (of `time.time`).
+    """Read the dependency logs of a run that began at `started` (a `time.time` value).
 
-    A file that was changed meanwhile counts as missing: nobody knows which state the run saw.
+    A file that was modified during the run is recorded as missing, because it is unknown which
+    version the run saw.
     """
     told: dict[str, set[str]] = {"read": set(), "wrote": set(), "import": set(), "program": set()}
     for file in notes.iterdir():
@@ -103,7 +109,7 @@ def noted(root: Path, notes: Path, started: float) -> Needs:
 def needs(
     root: Path, files: Iterable[str], packages: Iterable[str], programs: Iterable[str]
 ) -> Needs:
-    """Return the state in which these things are now."""
+    """Return the current fingerprints of these files, packages and programs."""
     mine = sorted(name for name in os.environ if name.startswith("REDISLAB_"))
     settings = [f"{name}={os.environ[name]}" for name in mine]
     return Needs(
@@ -115,7 +121,7 @@ def needs(
 
 
 def _source(path: str) -> str:
-    """The source of a compiled module; any other path as it is."""
+    """Return the source path for a .pyc file, and any other path unchanged."""
     return source_from_cache(path) if path.endswith(".pyc") else path
 
 
@@ -137,7 +143,7 @@ def _changed_since(path: Path, moment: float) -> bool:
 
 @cache
 def _package(name: str) -> str:
-    """The packages that bring a module, with their versions."""
+    """Return the distributions that provide a module, with their versions."""
     homes = sorted(set(_homes().get(name, [])))
     if homes:
         return " ".join(f"{home}=={metadata.version(home)}" for home in homes)

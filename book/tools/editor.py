@@ -1,8 +1,8 @@
-"""Publish the JavaScript modules of the page's cells and their editor, with what they import.
+"""Publish the JavaScript modules for the page's cells and editor, with their imports.
 
-The editor is CodeMirror, which npm fetches. Its modules ask for each other by the names of their
-packages, which only a bundler understands, and ours ask for files that are published under other
-names. Here both give way to the published names.
+The editor is CodeMirror, which npm fetches. Its modules import each other by package name, which
+only a bundler understands, and our modules import files that are published under other names. Both
+kinds of import are rewritten to the published names.
 """
 
 import json
@@ -16,14 +16,14 @@ _IMPORT = re.compile(r"""(?m)^((?:import|export)\b[^'"]*\bfrom )['"]([^'"]+)['"]
 
 
 def lay_out(ours: Path, node_modules: Path, put: Put) -> dict[str, str]:
-    """Write the files, and return their names for the pages: `cells`, `editor` and `sheet`.
+    """Write the modules, and return the published names of `cells`, `editor` and `sheet`.
 
-    `put` takes the beginning of a file's name, its content and its ending, and returns its name.
+    `write_file` takes a file's stem, content and extension, and returns its published name.
     """
     laid: dict[str, str] = {}
 
     def module(name: str) -> str:
-        """Write a file of ours or a package's module, and those that it imports."""
+        """Publish one of our files or a package's module, along with its imports."""
         if name not in laid:
             if name.startswith("./"):
                 file, stem = ours / name, Path(name).stem
@@ -38,12 +38,12 @@ def lay_out(ours: Path, node_modules: Path, put: Put) -> dict[str, str]:
 
 
 def _with_files(text: str, module: Callable[[str], str]) -> str:
-    """Let a module import files beside it under their published names."""
+    """Rewrite a module's imports to the published names of the imported files."""
     return _IMPORT.sub(lambda found: f'{found[1]}"./{module(found[2])}"', text)
 
 
 def _main_file(package: Path) -> Path:
-    """Return the file of a package that `import` takes."""
+    """Return the file that `import` resolves an npm package to."""
     about = json.loads((package / "package.json").read_text(encoding="utf-8"))
     exports = about.get("exports")
     exports = exports.get(".", exports) if isinstance(exports, dict) else exports

@@ -1,9 +1,9 @@
-"""How papermill runs a notebook here.
+"""Custom papermill engine that runs the lessons' notebooks.
 
-Two things differ from papermill's own engine. A kernel gets its folder and its variables from its
-call, not from this process, so several notebooks can run in threads side by side. And whatever ends
-a run early is an error of the cell that ran: papermill writes nothing when a cell hangs or its
-kernel dies, but a page should show what came before, and which cell it was.
+It differs from the default engine in two ways. A kernel's working directory and environment are
+arguments rather than process state, so several notebooks can run in parallel threads. And anything
+that ends a run early is recorded as an error of the running cell: papermill writes nothing when a
+cell hangs or its kernel dies, but the page should show the earlier outputs and the failing cell.
 """
 
 import logging
@@ -22,7 +22,7 @@ NAME = "redislab"
 
 
 class LessonEngine(Engine):  # type: ignore[misc]
-    """Runs a notebook's cells up to the first that fails, hangs or takes the kernel down."""
+    """Runs a notebook's cells until one fails, hangs or kills the kernel."""
 
     @classmethod
     def execute_managed_notebook(
@@ -36,7 +36,7 @@ class LessonEngine(Engine):  # type: ignore[misc]
         execution_timeout: float,
         **_: Any,
     ) -> None:
-        """Run the notebook that `nb_man` holds in `folder`, its kernel with these `variables`."""
+        """Run the notebook of `nb_man` in `folder`, with `variables` as the environment."""
         client = PapermillNotebookClient(
             nb_man,
             timeout=execution_timeout,
@@ -52,23 +52,23 @@ class LessonEngine(Engine):  # type: ignore[misc]
         except DeadKernelError:
             _blame(nb_man.nb, "DeadKernelError", "the notebook's process ended while the cell ran")
         except RuntimeError as problem:
-            _blame(nb_man.nb, "RuntimeError", str(problem))  # the kernel did not come up
+            _blame(nb_man.nb, "RuntimeError", str(problem))  # the kernel did not start
         finally:
-            # Jupyter makes an event loop for each thread, and closes none.
+            # Jupyter creates an event loop for each thread and never closes it.
             if threading.current_thread() is not threading.main_thread():
                 ensure_event_loop().close()
 
 
 papermill_engines.register(NAME, LessonEngine)
-# What goes wrong is told by the run, once.
+# Silence papermill's log, because the run's result already reports errors.
 logging.getLogger("papermill").addHandler(logging.NullHandler())
 
 
 def _blame(notebook: Any, name: str, words: str) -> None:
-    """Put an error into the cell that ran last, or into the first if none did."""
+    """Add an error output to the last cell that started, or to the first if none did."""
     code = [cell for cell in notebook.cells if cell.cell_type == "code"]
     begun = [cell for cell in code if cell.metadata.get("papermill", {}).get("start_time")]
     cell = begun[-1] if begun else code[0]
     error = new_output("error", ename=name, evalue=words, traceback=[])  # type: ignore[no-untyped-call]
-    # A cell that hangs was interrupted, and has an error that says so.
+    # Replace the error that a hanging cell got when it was interrupted.
     cell.outputs = [one for one in cell.outputs if one.output_type != "error"] + [error]

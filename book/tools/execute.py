@@ -1,9 +1,9 @@
-"""Run one notebook from top to bottom in a chosen world, with papermill, and keep the run.
+"""Run one notebook from top to bottom in a given world with papermill, and cache the run.
 
-A run is kept under `_build/executed/<world>/`: the executed notebook, and beside it a `Run` as
-JSON, which knows the notebook's code and everything that it read and started (`depends.py`). While
-none of that has changed, the run is used again. The lesson's text is no part of it: the page takes
-that from the notebook as it is now.
+Runs are cached under `_build/executed/<world>/`: the executed notebook, and next to it a `Run` as
+JSON, which records a digest of the code and all dependencies (`dependencies.py`). The run is reused
+as long as none of that changes. The lesson's prose is not part of the cache key, because the page
+takes it from the current notebook.
 """
 
 import hashlib
@@ -24,13 +24,13 @@ from book.tools.lessons import Lesson
 from redislab.worlds.programs import server_here
 
 CELL_SECONDS_MAX = 300
-"""A cell that takes longer than this is taken to hang."""
+"""The timeout after which a cell is considered to hang."""
 
 KERNEL_SECONDS_MAX = 120
-"""How long a kernel may take to come up, on a busy machine."""
+"""The timeout for starting a kernel, generous enough for a busy machine."""
 
 FORMAT = 2
-"""The form of a kept run; others are not used. Raise it when notebooks are run in another way."""
+"""The version of cached runs. Increase it to invalidate them when notebook execution changes."""
 
 
 NEVER_RUN = "that never ran here"
@@ -38,11 +38,14 @@ NEVER_RUN = "that never ran here"
 
 @dataclass(frozen=True)
 class Run:
-    """One notebook run in one world: what it was made from, how it went, how long it took.
+    """The result of running one notebook in one world, with its cache key.
 
-    `code` is a digest of the code and of the parameters, `needs` is what it read and started.
-    `error` is None for a good run, else the notebook, the cell and the error in a few lines.
-    `finished` is a time in UTC, ISO 8601. `brief` tells that it measured for a shorter time.
+    Attributes:
+        code: A digest of the code and the parameters.
+        needs: The files, packages and programs that the run used.
+        finished: The UTC time at which the run ended, as text.
+        error: None on success; otherwise a few lines that name the notebook, cell and error.
+        brief: Whether the run used shortened measurements.
     """
 
     name: str
@@ -58,23 +61,24 @@ class Run:
 
 
 def executed_path(root: Path, name: str, world: str) -> Path:
-    """Return where the executed copy of a notebook lies."""
+    """Return the path of a notebook's executed copy."""
     return root / "_build" / "executed" / world / f"{name}.ipynb"
 
 
 def execute(root: Path, lesson: Lesson, world: str, *, brief: bool = False) -> Run:
-    """Run one notebook in one world, or take the kept run if nothing that it depends on changed.
+    """Run one notebook in one world, or return the cached run if it is still valid.
 
-    A brief run is one whose figures nobody reads: the lesson measures for a shorter time in it.
+    With `brief`, the lesson's measurements are shortened, for runs whose figures don't matter.
     """
     run, _ = kept(root, lesson, world, brief=brief)
     return run or run_now(root, lesson, world, lesson.brief_in(world) if brief else {})
 
 
 def kept(root: Path, lesson: Lesson, world: str, *, brief: bool = False) -> tuple[Run | None, str]:
-    """Return the run that is kept, if it is good and nothing has changed since; else None and why.
+    """Return (run, "") if a successful cached run is still valid, or else (None, reason).
 
-    Where a brief one will do, so does one in full. The reason goes on after "a lesson".
+    A full run also satisfies a request for a brief one. The reason is worded to follow a number of
+    lessons.
     """
     run = last_run(root, lesson.name, world)
     if run is None:
@@ -93,7 +97,7 @@ def kept(root: Path, lesson: Lesson, world: str, *, brief: bool = False) -> tupl
 
 
 def last_run(root: Path, name: str, world: str) -> Run | None:
-    """Return the last run of a notebook in a world, if it is there and in the form of today."""
+    """Return a notebook's last run in a world, or None if it is missing or in another format."""
     target = executed_path(root, name, world)
     try:
         plain = json.loads(target.with_suffix(".json").read_text(encoding="utf-8"))
@@ -104,7 +108,7 @@ def last_run(root: Path, name: str, world: str) -> Run | None:
 
 
 def run_now(root: Path, lesson: Lesson, world: str, parameters: Mapping[str, Any]) -> Run:
-    """Run a notebook, and keep the run."""
+    """Run a notebook unconditionally, and cache the run."""
     target = executed_path(root, lesson.name, world)
     record = target.with_suffix(".json")
     target.parent.mkdir(parents=True, exist_ok=True)
@@ -131,7 +135,7 @@ def run_now(root: Path, lesson: Lesson, world: str, parameters: Mapping[str, Any
 
 
 def _code(lesson: Lesson, world: str, parameters: Mapping[str, Any]) -> str:
-    """A digest of what is run: the code of the notebook, and what its parameters are set to."""
+    """Return a digest of the notebook's code, the world and the parameter values."""
     notebook = nbformat.read(lesson.path, as_version=4)  # type: ignore[no-untyped-call]
     sources = [cell.source for cell in notebook.cells if cell.cell_type == "code"]
     whole = json.dumps([sources, world, dict(parameters)], sort_keys=True)
@@ -139,14 +143,14 @@ def _code(lesson: Lesson, world: str, parameters: Mapping[str, Any]) -> str:
 
 
 def redis_version() -> str:
-    """Return name and version of the real server here, or words that there is none."""
+    """Return the name and version of the installed real server, or "not installed"."""
     return str(server_here() or "not installed")
 
 
 def _papermill(
     root: Path, lesson: Lesson, world: str, parameters: Mapping[str, Any], notes: Path
 ) -> str | None:
-    """Run the notebook; return None, or what went wrong and in which cell."""
+    """Run the notebook. Return None on success, or a description of the error and its cell."""
     import papermill
 
     from book.tools import engine
@@ -163,7 +167,7 @@ def _papermill(
             kernel_name="python3",
             engine_name=engine.NAME,
             progress_bar=False,
-            # Once at the end: megabytes of recordings would be written after every cell.
+            # Save only at the end, or megabytes of recordings are written after every cell.
             request_save_on_cell_execute=False,
             start_timeout=KERNEL_SECONDS_MAX,
             execution_timeout=CELL_SECONDS_MAX,
@@ -181,10 +185,10 @@ def _papermill(
 
 
 def _kernel_settings(root: Path) -> dict[str, str]:
-    """Return the variables that a kernel is started with, besides those of this process."""
-    # The reader's own IPython start-up files stay out of the book. So does what a kernel says on
-    # the terminal, of unencrypted traffic on the loopback interface or of the interrupt that ends
-    # it: what goes wrong in a cell is told by the run.
+    """Return the environment variables that a kernel gets in addition to this process's."""
+    # Use a separate IPython profile, so that the user's startup files don't affect the book. It
+    # also silences the kernel's warnings about unencrypted loopback traffic and about the interrupt
+    # that stops it. Cell errors are reported through the run's result.
     profile = root / "_build" / "ipython" / "profile_default"
     profile.mkdir(parents=True, exist_ok=True)
     file = profile / "ipython_kernel_config.json"

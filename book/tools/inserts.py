@@ -1,15 +1,15 @@
-"""What the build adds to pages that are not notebooks, where their text asks for it.
+"""Expand the insert directives in the book's Markdown pages.
 
-A line `<!-- insert: NAME -->` in a page gives way to one of these:
+A line `<!-- insert: NAME -->` is replaced with one of these:
 
 - `clone`: the commands that clone the repository, from the address in `_config.yml`.
-- `failover`: a recording of a master that is killed and replaced. The run is made for the build,
-  and where the website's labs run, its reader kills the master.
-- `lessons`: a table of the lessons, how long each takes, and what it assumes. Each lesson says so
-  in its first lines, and the table is made of them.
+- `failover`: a recording of a master that is killed and replaced. It is recorded during the build.
+  If the website has labs, the reader kills the master.
+- `lessons`: a table of the lessons with their reading times and prerequisites, which each lesson
+  states in its first lines.
 - `sheets`: the exercise sheets, with one worked example each.
 
-Where Markdown is read without a build, such a line is a comment, and shows nothing.
+Outside the build, such a line is an invisible Markdown comment.
 """
 
 import hashlib
@@ -38,10 +38,10 @@ _LINK = re.compile(r"\[([^\]]*)\]\([^)]*\)")
 
 
 def filled(text: str, page: str, lessons: Sequence[Lesson], folder: Path) -> str:
-    """Return the text of a page with everything that it asks for.
+    """Return the text of a page with all insert directives expanded.
 
-    `folder` is the project's `_build`, where a recording is kept for the next build. Raises
-    LessonError for an insert that does not exist.
+    `folder` is the project's `_build`, where the recording is cached for the next build. Raises
+    LessonError for an unknown insert.
     """
 
     def insert(found: re.Match[str]) -> str:
@@ -55,9 +55,9 @@ def filled(text: str, page: str, lessons: Sequence[Lesson], folder: Path) -> str
 
 
 def first_lab(folder: Path) -> dict[str, object]:
-    """Return the lab of the first page as its reader takes it over: kind, scenario, and time.
+    """Return the kind, scenario and time from which a reader resumes the first page's lab.
 
-    `folder` is that of `filled`.
+    `folder` is the project's `_build`.
     """
     recording = _first_run(folder)
     opens = recording.meta.get("open", 0)
@@ -84,7 +84,7 @@ def _failover(_lessons: Sequence[Lesson], folder: Path) -> str:
 
 
 def _first_run(folder: Path) -> Recording:
-    """Return the first page's recording, which is kept until the package changes."""
+    """Return the first page's recording, which is cached until the package changes."""
     kept = folder / f"failover-{_package()}.json"
     if not kept.exists():
         folder.mkdir(parents=True, exist_ok=True)
@@ -95,7 +95,7 @@ def _first_run(folder: Path) -> Recording:
 
 
 def _package() -> str:
-    """Return a digest of what a recording depends on: the package, and what it runs on."""
+    """Return a digest of the package's sources and the Python, redis-py and fakeredis versions."""
     source = Path(redislab.__file__).parent
     digest = hashlib.sha256(sys.version.encode())
     for name in ("redis", "fakeredis"):
@@ -116,7 +116,7 @@ def _lessons(lessons: Sequence[Lesson], _folder: Path) -> str:
 
 
 def _needs(lesson: Lesson) -> str:
-    """Return what a lesson says that its readers need; "" if it does not say."""
+    """Return the prerequisites that a lesson states, or "" if it states none."""
     notebook = nbformat.read(lesson.path, as_version=4)  # type: ignore[no-untyped-call]
     for cell in notebook.cells:
         found = _TAKES.search(_LINK.sub(r"\1", cell.source))

@@ -23,7 +23,7 @@ OPTIONAL_EXTRAS = {
     "fast": "some things run more slowly",
     "scripts": "Lua scripts (EVAL) need a real server",
 }
-"""The extras that the book runs without, and what a missing package of each costs."""
+"""The optional extras, each with the consequence of a missing package."""
 
 YAML = "PyYAML"
 ADVICE = (

@@ -36,7 +36,7 @@ ENVIRONMENTS = {
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Print what the checks find, and return the exit code."""
+    """Print the findings, and return the exit code."""
     parser = argparse.ArgumentParser(
         prog="python -m book.tools.jslint",
         description=__doc__,
@@ -66,7 +66,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 
 def exempt_files() -> set[str]:
-    """Return the files that are older than the checks."""
+    """Return the files that `lint/exempt.txt` exempts because they predate the checks."""
     lines = (TOOLS / "exempt.txt").read_text(encoding="utf-8").splitlines()
     return {line for line in lines if line and not line.startswith("#")}
 
@@ -87,7 +87,7 @@ def checked_files(root: Path) -> list[str]:
 
 
 def environment(name: str, text: str) -> str:
-    """Return where the file with this path and content runs: a key of ENVIRONMENTS."""
+    """Return the key of ENVIRONMENTS for the file with this path and content."""
     if declared := re.search(rf"(?m)^// environment: ({'|'.join(ENVIRONMENTS)})\b", text):
         return declared[1]
     if name.endswith(".cjs") or re.search(r"""(?:from |import\(?\s*)["']node:""", text):

@@ -1,16 +1,16 @@
-"""Which pages and notebooks the book has, and what each notebook says about itself.
+"""Read the book's table of contents and each lesson's metadata.
 
-`_toc.yml` is the one list of the book's pages. A notebook tells the workshop about itself in its
-own metadata, under `redislab`:
+`_toc.yml` is the only list of the book's pages. A notebook describes itself to the build in its
+metadata, under `redislab`:
 
     "redislab": {"worlds": ["sim", "live", "redis"], "alone": true, "minutes": 30}
 
-`worlds` are those that the lesson can run in (all three if it does not say). `alone` means that
-the lesson measures the machine, so nothing else runs beside it. The world that a reader sees is
-the one written in the cell tagged `parameters`. Parameters named `seconds`, `requests` and `trials`
-say for how long the lesson measures, and how often it tries.
+`worlds` lists the worlds that the lesson can run in (all three by default). `alone` means that the
+lesson measures performance, so nothing else may run at the same time. Readers see the world that is
+set in the cell tagged `parameters`. Parameters named `seconds`, `requests` and `trials` set the
+length and the number of the lesson's measurements.
 
-`minutes` says how long a reader takes for the lesson, which its first lines say, too.
+`minutes` is the reading time, which the lesson also states in its first lines.
 """
 
 import ast
@@ -28,27 +28,31 @@ from redislab.worlds.programs import server_here
 
 WORLDS = ("sim", "live", "redis")
 LENGTHS = ("seconds", "requests", "trials")
-"""The parameters that say for how long a lesson measures, and how often it tries."""
+"""The parameters that set the length and the number of a lesson's measurements."""
 
 BRIEF_SHARE = 0.3
-"""What part of that is left in a run whose figures nobody reads."""
+"""The factor by which a brief run scales the measurement parameters."""
 
 SEEDS = 10
-"""How many seeds such runs are dealt."""
+"""The number of different seeds that brief runs choose from."""
 
 
 class LessonError(Exception):
-    """A notebook or the table of contents breaks a rule of the book; the message says which."""
+    """A notebook or the table of contents is invalid; the message gives the reason."""
 
 
 @dataclass(frozen=True)
 class Lesson:
     """One notebook of the book.
 
-    `name` is its path without the ending, as `_toc.yml` gives it; `world` is its own default;
-    `brief` are its parameters for a run whose figures nobody reads: it measures for a shorter time.
-    `minutes` is how long a reader takes, None if the lesson does not say; `cells` is how many cells
-    of code it has.
+    Attributes:
+        name: The path without its extension, as in `_toc.yml`.
+        world: The default world, which readers see.
+        worlds: All worlds that the lesson can run in.
+        alone: Whether the lesson measures performance and needs the machine to itself.
+        brief: The parameters that shorten its measurements, for runs whose figures don't matter.
+        minutes: The reading time, or None if the lesson does not state it.
+        cells: The number of code cells.
     """
 
     name: str
@@ -64,8 +68,9 @@ class Lesson:
     def brief_in(self, world: str) -> dict[str, float]:
         """Return the parameters of a brief run in a world.
 
-        The lesson keeps its own seed in the world that readers see. Elsewhere it gets one of ten,
-        always the same: so its answers are tried with other seeds, and no run is made for that.
+        In its default world, the lesson keeps its own seed. In other worlds it gets one of ten
+        seeds, chosen deterministically, so its answers are tested with other seeds at no extra
+        cost.
         """
         if world == self.world:
             return self.brief
@@ -73,7 +78,7 @@ class Lesson:
 
 
 def pages(root: Path) -> list[str]:
-    """Return every page of `_toc.yml` in reading order, without endings."""
+    """Return every page of `_toc.yml` in reading order, without file extensions."""
     contents = yaml.safe_load((root / "_toc.yml").read_text(encoding="utf-8"))
     return list(_walk(contents))
 
@@ -98,14 +103,14 @@ GENERATED = ("book/credits", "book/status")
 
 
 def read_lesson(root: Path, name: str) -> Lesson:
-    """Read one notebook's description of itself. Raises LessonError if it breaks a rule."""
+    """Read one lesson's metadata from its notebook. Raises LessonError if it is invalid."""
     path = root / f"{name}.ipynb"
     return _described(path, name, path.read_text(encoding="utf-8"))
 
 
 @cache
 def _described(path: Path, name: str, text: str) -> Lesson:
-    """Describe a notebook by its text; many ask for the same one."""
+    """Parse a notebook's text into a `Lesson`. Cached, because lessons are read many times."""
     notebook = nbformat.reads(text, as_version=4)  # type: ignore[no-untyped-call]
     about = notebook.metadata.get("redislab", {})
     worlds = tuple(about.get("worlds", WORLDS))
@@ -150,7 +155,7 @@ def parameters(notebook: Any, name: str) -> dict[str, Any]:
 
 
 def worlds_here(lesson: Lesson) -> list[str]:
-    """Return the worlds of the lesson that this machine has the programs for."""
+    """Return the lesson's worlds that can run with the programs installed on this machine."""
     return [world for world in lesson.worlds if world != "redis" or server_here() is not None]
 
 
@@ -167,7 +172,7 @@ def _walk(node: Any) -> Iterator[str]:
 
 
 def _brief(length: float) -> float:
-    """Shorten seconds, or a number of requests, which is whole and stays so."""
+    """Scale a duration or a count down for a brief run. An integer stays a positive integer."""
     shorter = length * BRIEF_SHARE
     return max(1, round(shorter)) if isinstance(length, int) else round(shorter, 2)
 

@@ -1,19 +1,19 @@
-"""How long a reader takes for a lesson, estimated from its notebook.
+"""Estimate each lesson's reading time from its notebook.
 
-    python -m book.tools.minutes            a table of all lessons
-    python -m book.tools.minutes --write    and correct what the lessons say of themselves
+    python -m book.tools.minutes            print a table of all lessons
+    python -m book.tools.minutes --write    also update the times that the lessons state
 
-The estimate is of the page from its top to its summary. The exercises come on top of it.
+The estimate covers the page from the top through the summary, without the exercises.
 
-- Words are read at 175 a minute. Most adults read English nonfiction at 175 to 300 words a minute,
-  without taking notes or trying things out (M. Brysbaert, "How many words do we read per minute?",
-  Journal of Memory and Language 109, 2019). The lessons are dense, so the slowest of these counts.
-  Code and tables that the page shows are read like text. Folded code is not read.
-- A prediction takes half a minute of thought, or a minute if it asks for a number.
-- What a cell shows (a replay, a chart, a table, printed lines) is looked at for twenty seconds.
+- The reading speed is 175 words per minute. Most adults read English nonfiction at 175 to 300 words
+  per minute, without taking notes or trying things out (M. Brysbaert, "How many words do we read
+  per minute?", Journal of Memory and Language 109, 2019). The lessons are dense, so the low end
+  applies. Visible code and tables count as text; collapsed code does not count.
+- A prediction takes half a minute, or a minute if it asks for a number.
+- A cell's output (a replay, a chart, a table, printed lines) takes twenty seconds.
 
-The last two are assumptions: nobody was timed. A notebook runs in less time than it is read, so
-waiting for it adds nothing.
+The last two are assumptions, not measurements. A notebook runs faster than it can be read, so its
+run time adds nothing.
 """
 
 import argparse
@@ -34,7 +34,7 @@ CHOICE_MINUTES = 0.5
 NUMBER_MINUTES = 1.0
 OUTPUT_MINUTES = 1 / 3
 STEP = 5
-"""Lessons give their time in steps of so many minutes."""
+"""Reading times are rounded up to a multiple of this many minutes."""
 
 _EXERCISES = "## Exercises\n"
 _LINK = re.compile(r"\]\([^)]*\)")
@@ -45,7 +45,7 @@ _KNOWN = re.compile(r'(?<="minutes": )\d+')
 
 @dataclass(frozen=True)
 class Reading:
-    """What there is to do on a page: words to read, questions to answer, outputs to look at."""
+    """Counts of a page's words, multiple-choice and numeric predictions, and outputs."""
 
     words: int
     choices: int
@@ -54,7 +54,7 @@ class Reading:
 
     @property
     def minutes(self) -> float:
-        """How long that takes."""
+        """The estimated reading time in minutes."""
         return (
             self.words / WORDS_A_MINUTE
             + self.choices * CHOICE_MINUTES
@@ -64,12 +64,12 @@ class Reading:
 
     @property
     def rounded(self) -> int:
-        """The same as a lesson says it, rounded up."""
+        """The reading time in minutes, rounded up as a lesson states it."""
         return ceil(self.minutes / STEP) * STEP
 
 
 def reading_of(notebook: Any) -> Reading:
-    """Count what a reader has to do before the exercises."""
+    """Count the words, predictions and outputs that come before the exercises."""
     words = choices = numbers = outputs = 0
     for cell in notebook.cells:
         if cell.cell_type == "markdown":
@@ -98,9 +98,9 @@ def _count(text: str) -> int:
 
 
 def _shown_by(source: str) -> tuple[list[ast.Call], bool]:
-    """Return the calls in a cell of code, and whether it shows something."""
+    """Return the calls in a code cell, and whether the cell produces output."""
     lines = ["" if line.startswith(("%", "!")) else line for line in source.splitlines()]
-    if source.startswith("%%"):  # another language
+    if source.startswith("%%"):  # a cell magic, not Python
         return [], True
     body = ast.parse("\n".join(lines)).body
     calls = [node for part in body for node in ast.walk(part) if isinstance(node, ast.Call)]
@@ -113,7 +113,7 @@ def _shown_by(source: str) -> tuple[list[ast.Call], bool]:
 
 
 def _name(call: ast.Call) -> str:
-    """The last part of what is called: `close` of `lab.close()`."""
+    """Return the last part of the called name, such as `close` for `lab.close()`."""
     return getattr(call.func, "attr", getattr(call.func, "id", ""))
 
 
@@ -123,7 +123,7 @@ def _texts(call: ast.Call) -> list[str]:
 
 
 def correct(lesson: Lesson, minutes: int) -> None:
-    """Write how long a lesson takes into its metadata and into its first lines."""
+    """Write the reading time into a lesson's metadata and its first lines."""
     text = lesson.path.read_text(encoding="utf-8")
     text = _SAID.sub(f"{minutes} minutes, plus exercises", text, count=1)
     text = _KNOWN.sub(str(minutes), text, count=1)
@@ -131,7 +131,7 @@ def correct(lesson: Lesson, minutes: int) -> None:
 
 
 def main(arguments: Sequence[str] | None = None) -> None:
-    """Print the table, and correct the lessons if told to."""
+    """Print the table, and with `--write` update the lessons."""
     parser = argparse.ArgumentParser(
         prog="python -m book.tools.minutes", description="How long a reader takes for each lesson."
     )

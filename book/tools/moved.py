@@ -1,7 +1,7 @@
-"""Pages at old addresses, which lead to the new ones.
+"""Generate redirect pages for the old URLs of pages that have moved.
 
-`book/moved.yml` lists them. So a link that was good once stays good, also one to a section: what
-stands behind the `#` goes along.
+`book/moved.yml` lists the moves. The redirects keep old links working, including links to a
+section, because the URL fragment is preserved.
 """
 
 import os.path
@@ -28,9 +28,9 @@ _PAGE = """\
 
 
 def moved_pages(root: Path) -> dict[str, str]:
-    """Return the HTML at each old address, by its path in the website.
+    """Return the HTML of each redirect page, by its path on the website.
 
-    Raises LessonError for an old name that is a page, and for a new one that is none.
+    Raises LessonError if an old name is still a page, or if a target is not.
     """
     listed = yaml.safe_load((root / "book" / "moved.yml").read_text(encoding="utf-8")) or {}
     known = pages(root)

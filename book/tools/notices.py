@@ -1,8 +1,7 @@
-"""What a page says below its title when its lesson has failed, or has not run yet.
+"""Add a notice below the title of a lesson that has failed or has not run yet.
 
-One lesson that fails costs the reader that lesson at most. Its page shows everything up to the cell
-that failed, with outputs, and the rest of the text with its code. A lesson that has not run shows
-its text and its code.
+A failing lesson affects only its own page, which shows the outputs up to the failing cell, and the
+remaining text and code without outputs. A lesson that has not run shows its text and code.
 """
 
 import html
@@ -32,21 +31,24 @@ You can read its text and its code. What the cells show comes when they have run
 (without make: `python -m book.tools.build`).
 :::
 """
-"""While the build serves the site, `building.js` says more, and turns the page into the lesson."""
+"""The notice for a lesson that has not run.
+
+While the build serves the site, `building.js` adds progress and loads the finished lesson.
+"""
 
 _COLORS = re.compile(r"\x1b\[[0-9;]*m")
 
 
 def explain_failure(notebook: Any) -> None:
-    """Rewrite, in place, a notebook that failed: the error in a box, and a notice below the title.
+    """Modify a failed notebook in place: box the error, and add a notice below the title.
 
-    A notebook without an error stays as it is.
+    A notebook without an error is left unchanged.
     """
     for cell in notebook.cells:
         errors = [one for one in cell.get("outputs", []) if one.output_type == "error"]
         if errors:
             cell.outputs = [_boxed(one) if one in errors else one for one in cell.outputs]
-            # A cell that is folded away would hide its error.
+            # A collapsed cell would hide its error.
             tags = cell.metadata.get("tags", [])
             cell.metadata["tags"] = [tag for tag in tags if not tag.startswith("hide-")]
             _add_notice(notebook, FAILED.format(error=errors[0].ename, anchor=ANCHOR))
@@ -54,14 +56,14 @@ def explain_failure(notebook: Any) -> None:
 
 
 def announce(notebook: Any) -> None:
-    """Say in a notebook, below its title, that it has not run yet."""
+    """Add a notice below the notebook's title that it has not run yet."""
     _add_notice(notebook, WAITING)
 
 
 def error_output(name: str, words: str, trace: str = "", anchor: str = "") -> Any:
-    """Return the output that shows an error on a page: its name, its words, and where it happened.
+    """Return a cell output that shows an error's name, message and traceback on a page.
 
-    `anchor` is the id by which links on the page lead there.
+    `anchor` is the HTML id that links on the page can point to.
     """
     where = (
         f"<details><summary>Where it happened</summary><pre>{html.escape(trace)}</pre></details>"
@@ -87,7 +89,7 @@ def _add_notice(notebook: Any, notice: str) -> None:
             rest = cell.source[title.end() :].strip()
             cell.source = cell.source[: title.end()]
             notebook.cells[at + 1 : at + 1] = [
-                # With ids of their own, so that the page is the same the next time.
+                # Fixed cell ids keep the page reproducible.
                 new_markdown_cell(text, id=name)  # type: ignore[no-untyped-call]
                 for name, text in (("lab-notice", notice), ("lab-opening", rest))
                 if text

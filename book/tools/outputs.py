@@ -1,13 +1,12 @@
-"""Make the outputs of an executed notebook work on a page that has no kernel and no network.
+"""Convert the outputs of an executed notebook for a static page with no kernel and no network.
 
-A widget is shown through the HTML that it brings along beside its live form (a recording of the
-run, played by our own script); a chart's data stay in the page and are drawn by the site's one
-copy of plotly.js. What would be dead on the page, or would load something from elsewhere, is an
-error here and not a surprise for the reader.
+A widget is replaced with its HTML fallback, a recording that our own script plays. A chart's data
+is embedded in the page and drawn by the site's single copy of plotly.js. An output that would not
+work on the page, or would load external resources, is a build error.
 
-A page shows everything at once, so a reader could see how a prediction turns out before making it.
-The cells between a question and its check are therefore tagged, and book.js keeps what they put out
-covered until the question is answered.
+A page shows all outputs at once, which could reveal a result before the reader has predicted it.
+The cells between a question and its check are therefore tagged, and book.js covers their outputs
+until the question is answered.
 """
 
 import html
@@ -24,7 +23,7 @@ PLOTLY = "application/vnd.plotly.v1+json"
 CHART_HEIGHT = 420
 
 PAPERMILL_MARK = "papermill-error-cell-tag"
-"""The tag of the cells of text that papermill adds to a notebook that failed."""
+"""The tag of the Markdown cells that papermill adds to a failed notebook."""
 
 _LOADS_FROM_ELSEWHERE = re.compile(
     r"""(?:src|href)\s*=\s*["']?(?:https?:)?//[^"'\s>]+["']?[^>]*>|import\s*\(?["']https?://""",
@@ -37,16 +36,16 @@ _RECORDING = re.compile(r'<script type="application/json">(\{"events":.*?)</scri
 class OutputError(Exception):
     """An output cannot be shown on a static page; the message names the notebook and the cell.
 
-    `cell` is that cell, where it is known.
+    `cell` is the offending cell, if known.
     """
 
     cell: Any = None
 
 
 def with_outputs(notebook: Any, executed: Any) -> Any:
-    """Return a notebook with the outputs of a run, which may be older than its text.
+    """Return `notebook` with the outputs of a run, which may predate edits to its prose.
 
-    If its code is not that of the run, because somebody works on it, the run is returned as it was.
+    If the code has been edited since the run, return the executed notebook instead.
     """
     cells = [cell for cell in notebook.cells if cell.cell_type == "code"]
     ran = [cell for cell in executed.cells if cell.cell_type == "code"]
@@ -65,7 +64,7 @@ def with_outputs(notebook: Any, executed: Any) -> Any:
 
 
 def make_static(notebook: Any, name: str) -> None:
-    """Rewrite the outputs of `notebook` in place. Raises OutputError for one that cannot be."""
+    """Make a notebook's outputs static, in place. Raises OutputError if one cannot be converted."""
     explain_failure(notebook)
     for_site(notebook)
     notebook.metadata.pop("papermill", None)
@@ -90,10 +89,10 @@ def make_static(notebook: Any, name: str) -> None:
 
 
 def tag_predictions(cells: Sequence[Any]) -> None:
-    """Tag, in place, the cells that ask (`asks`) and those whose outputs must wait (`waits`).
+    """Tag the cells that ask for a prediction (`asks`) and those that would reveal it (`waits`).
 
-    `cells` are code cells in order. What waits stands between a question and the check of that
-    question; a question that is never checked keeps nothing waiting.
+    `cells` are the code cells in order, and are modified in place. A cell gets `waits` if it has
+    output and lies between a question and its check. A question without a check causes no tags.
     """
     told = [list(_recordings(cell)) for cell in cells]
     for at, recordings in enumerate(told):
@@ -109,7 +108,7 @@ def tag_predictions(cells: Sequence[Any]) -> None:
 
 
 def _recordings(cell: Any) -> Iterator[tuple[str, str]]:
-    """Yield the kind of each recording that a cell shows, and the question that it asks if any."""
+    """Yield (kind, question) for each recording in a cell's outputs; the question may be ""."""
     for output in cell.outputs:
         page = "".join(output.get("data", {}).get("text/html", ""))
         for found in _RECORDING.findall(page):
@@ -128,9 +127,9 @@ def _tag(cell: Any, tag: str) -> None:
 
 
 def chart_html(figure: dict[str, Any], where: str = "chart") -> str:
-    """Return the HTML that carries one plotly figure; book.js draws it.
+    """Return the HTML that embeds one plotly figure; book.js draws it.
 
-    The chart's words for those who cannot see it come from `layout.meta.alt`, else its title.
+    The alt text comes from `layout.meta.alt`, or else from the chart's title.
     """
     layout = figure.get("layout", {})
     alt = _alt_text(layout)

@@ -1,12 +1,12 @@
-"""Make pages of the assembled sources with Jupyter Book, again and again in one process.
+"""Run incremental Jupyter Book (Sphinx) builds in one long-lived subprocess.
 
-The first pass of Sphinx over the whole book takes ten seconds of processor time, one for a changed
-lesson takes one, if the process and what it knows of the other pages are still there. So the build
-keeps this process for as long as lessons come in:
+Sphinx's first pass over the whole book takes ten seconds of CPU time. A pass for one changed lesson
+takes one second if the process still has the other pages in memory. So the build keeps this process
+running until all lessons have finished:
 
     python -m book.tools.pages SOURCE PAGES DOCTREES
 
-It makes a pass for each line of its input, and answers with a line of JSON: the warnings.
+It runs one pass per line of input, and replies with one line of JSON that lists the warnings.
 """
 
 import gc
@@ -25,11 +25,11 @@ _COLORS = re.compile(r"\x1b\[[0-9;]*m")
 
 
 class PagesError(Exception):
-    """Sphinx cannot make pages; the message has its words."""
+    """Sphinx failed to build the pages; the message includes the end of its log."""
 
 
 class PageMaker:
-    """The build's end of that process, from its start until it is closed."""
+    """A handle to the Sphinx subprocess, which runs until `close` is called."""
 
     def __init__(self, source: Path, pages: Path, doctrees: Path, log: Path) -> None:
         self._log = log
@@ -45,12 +45,12 @@ class PageMaker:
             )
 
     def close(self) -> None:
-        """End the process."""
+        """Kill the subprocess."""
         self._process.kill()
         self._process.communicate()
 
     def make(self) -> list[str]:
-        """Make the pages whose sources have changed, and return the warnings. Raises PagesError."""
+        """Rebuild the pages whose sources changed, and return the warnings. Raises PagesError."""
         assert self._process.stdin is not None
         assert self._process.stdout is not None
         try:
@@ -68,12 +68,12 @@ class PageMaker:
 
 
 def main(source: Path, pages: Path, doctrees: Path) -> None:
-    """Make the pages once for each line of the input."""
+    """Run one Sphinx pass for each line of standard input."""
     answers = os.fdopen(os.dup(sys.stdout.fileno()), "w", encoding="utf-8")
-    # What an extension prints goes to the log, and not among the answers.
+    # Redirect whatever extensions print to the log, so that it cannot corrupt the replies.
     os.dup2(sys.stderr.fileno(), sys.stdout.fileno())
 
-    gc.set_threshold(50_000)  # document trees are many objects, and nearly all of them stay
+    gc.set_threshold(50_000)  # document trees consist of many long-lived objects
 
     from jupyter_book.config import get_final_config  # type: ignore[import-untyped]
     from sphinx.application import Sphinx
@@ -105,9 +105,9 @@ def main(source: Path, pages: Path, doctrees: Path) -> None:
         own_scripts, own_styles = list(scripts), list(styles)
         builder: Any = sphinx.builder
         for _ in iter(_asked().get, None):
-            # A pass must leave nothing that would change the pages of the next. Extensions add
-            # scripts for one page to the list for all, and myst-nb writes its styles after the
-            # pages, so only those of later passes would name a checksum of them.
+            # Reset state that would leak into the pages of the next pass. Extensions add per-page
+            # scripts to the global list, and myst-nb writes its styles after the pages, so only
+            # pages from later passes would include their checksum.
             scripts[:], styles[:] = own_scripts, own_styles
             builder.init_js_files()
             builder.init_css_files()
@@ -123,7 +123,7 @@ def main(source: Path, pages: Path, doctrees: Path) -> None:
 
 
 def _asked() -> SimpleQueue[str]:
-    """Return a queue with the lines of the input; at its end, this process ends with the build."""
+    """Return a queue of the lines of standard input. The process exits at end of input."""
     lines: SimpleQueue[str] = SimpleQueue()
 
     def read() -> None:

@@ -1,4 +1,4 @@
-"""Which lesson runs next, and how long the rest will take: plain functions over plain state."""
+"""Choose which lessons to run next, and estimate the remaining build time."""
 
 import json
 from collections.abc import Iterable, Mapping, Sequence
@@ -8,15 +8,16 @@ from pathlib import Path
 from book.tools.lessons import Lesson
 
 CELL_SECONDS = 0.7
-"""What a code cell takes on an ordinary machine, until this one has run a lesson."""
+"""The estimated time per code cell, used until a lesson has run on this machine."""
 
 
 @dataclass(frozen=True, eq=False)
 class Job:
-    """A lesson that is to run in a world.
+    """A lesson to run in one world.
 
-    `alone` tells that nothing may run beside it, because it measures. `again` tells that it failed
-    beside others, and gets a second run without them.
+    Attributes:
+        alone: Whether the job needs the machine to itself.
+        again: Whether this is the retry of a job that failed while others were running.
     """
 
     lesson: Lesson
@@ -28,11 +29,11 @@ class Job:
 def next_jobs(
     waiting: Sequence[Job], running: Sequence[Job], at_a_time: int, opened: Sequence[str] = ()
 ) -> list[Job]:
-    """Return the jobs that start now.
+    """Return the jobs to start now.
 
-    Lessons that a reader has opened come first, the latest before the others (`opened` names them
-    in the order of opening). Then come those that mind no company, and at last those that measure.
-    `waiting` is in the order of the book, which decides among equals.
+    Lessons that a reader has opened come first, most recent first (`opened` lists them oldest
+    first). Next come the jobs that can run in parallel, and last those that must run alone.
+    `waiting` is in book order, which breaks ties.
     """
     if any(job.alone for job in running):
         return []
@@ -45,7 +46,7 @@ def next_jobs(
     for job in sorted(waiting, key=place):
         busy = len(running) + len(chosen)
         if job.alone:
-            # What measures waits until the others are done, and keeps new ones from starting.
+            # An exclusive job waits for the running jobs and keeps new ones from starting.
             return chosen if busy else [job]
         if busy >= at_a_time:
             return chosen
@@ -55,14 +56,14 @@ def next_jobs(
 
 @dataclass
 class Durations:
-    """How long lessons took here, kept in a file: seconds and cells by world and name."""
+    """Run times from earlier builds, stored in a file: (seconds, cells) by world and lesson."""
 
     file: Path
     known: dict[str, tuple[float, int]] = field(default_factory=dict)
 
     @classmethod
     def read(cls, file: Path) -> "Durations":
-        """Read what earlier builds have kept; nothing if that is not there or cannot be read."""
+        """Load the durations from a file, or start empty if it is missing or invalid."""
         try:
             plain = json.loads(file.read_text(encoding="utf-8"))
             known = {name: (float(one), int(cells)) for name, (one, cells) in plain.items()}
@@ -71,13 +72,13 @@ class Durations:
         return cls(file, known)
 
     def note(self, job: Job, seconds: float) -> None:
-        """Keep how long a job took."""
+        """Record how long a job took, and save the file."""
         self.known[_key(job)] = (seconds, job.lesson.cells)
         self.file.parent.mkdir(parents=True, exist_ok=True)
         self.file.write_text(json.dumps(self.known, indent=1), encoding="utf-8")
 
     def expected(self, job: Job) -> float:
-        """Return how many seconds a job will take: as the last time, else as others for a cell."""
+        """Estimate a job's seconds from its last run, or else from the average time per cell."""
         if _key(job) in self.known:
             return self.known[_key(job)][0]
         seconds = sum(one for one, _ in self.known.values())
@@ -88,7 +89,7 @@ class Durations:
 def seconds_left(
     waiting: Iterable[Job], running: Mapping[Job, float], at_a_time: int, durations: Durations
 ) -> float:
-    """Estimate how long the rest takes. `running` tells for how many seconds each runs already."""
+    """Estimate the remaining seconds. `running` maps each running job to its elapsed seconds."""
     side_by_side = alone = 0.0
     for job, gone in [*((job, 0.0) for job in waiting), *running.items()]:
         left = max(durations.expected(job) - gone, 1.0)

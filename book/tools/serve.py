@@ -1,12 +1,13 @@
-"""Serve the built website on this machine, and say where.
+"""Serve the built website locally, and print its address.
 
     python -m book.tools.serve [--port 8000] [--folder _build/html]
 
-Only on the loopback interface. If the port is taken, a free one is used instead. Ctrl-C ends it.
+The server listens only on the loopback interface. If the port is taken, it uses a free one instead.
+Ctrl-C stops it.
 
-While the build still runs lessons, it serves what there is with this module, too. The pages are
-then sent with a script, `building.js`, which asks for `Building` as JSON. The files stay as they
-are.
+The build also uses this module to serve the partial site while lessons are running. The server then
+injects `building.js` into each page, which polls `BuildProgress` as JSON. The files on disk are not
+modified.
 """
 
 import argparse
@@ -32,15 +33,18 @@ _TAGS = b"""\
 <script type="module" src="/building.js"></script>
 """
 _ASK_AGAIN = b'<noscript><meta http-equiv="refresh" content="10"></noscript>\n'
-"""For a reader without scripts on the page of a lesson that has not run."""
+"""A tag that reloads a pending lesson's page in browsers without JavaScript."""
 
 
 class Building:
-    """How far the build is, for pages that are read meanwhile.
+    """The progress of the build, for pages that are opened while it runs.
 
-    The build's thread replaces `news` as a whole, and the server's threads read it: which lessons
-    have no page yet, by name, whether each is `running`, and for how many seconds all of it will
-    last. `opened` are the lessons that readers have opened, the latest at the end.
+    Attributes:
+        news: The progress report: the pending "lessons" by name with their state, the "total"
+            number of lessons, and the "seconds" left. The build's thread replaces it as a whole,
+            and the server's threads read it.
+        finished: Whether all lessons have run.
+        opened: The pending lessons that readers have opened, most recent last.
     """
 
     def __init__(self) -> None:
@@ -49,7 +53,7 @@ class Building:
         self.opened: list[str] = []
 
     def answer(self, at: str) -> bytes:
-        """Answer the page of this name."""
+        """Return the progress as JSON, and record that a reader has this page open."""
         lessons = self.news["lessons"]
         assert isinstance(lessons, dict)
         if at in lessons:
@@ -58,7 +62,7 @@ class Building:
 
 
 class QuietHandler(SimpleHTTPRequestHandler):
-    """Serves files, keeps nothing in the browser's cache, and speaks only of what is missing."""
+    """Serves files that browsers must revalidate, and logs only failed requests."""
 
     def __init__(
         self, *arguments: object, building: Building | None = None, directory: str
@@ -67,7 +71,7 @@ class QuietHandler(SimpleHTTPRequestHandler):
         super().__init__(*arguments, directory=directory)  # type: ignore[arg-type]
 
     def send_head(self) -> io.BytesIO | BinaryIO | None:
-        """Send the headers of what is asked for, and return it; None if there is nothing."""
+        """Send the response headers, and return the body, or None if there is none."""
         if self.building is None:
             return super().send_head()
         address = urlsplit(self.path)
@@ -92,21 +96,21 @@ class QuietHandler(SimpleHTTPRequestHandler):
         return io.BytesIO(content)
 
     def end_headers(self) -> None:
-        """Have the browser ask again each time: the next build may differ."""
+        """Make the browser revalidate every file, because the next build may change it."""
         self.send_header("Cache-Control", "no-cache")
         super().end_headers()
 
     def log_request(self, code: int | str = "-", size: int | str = "-") -> None:
-        """Say nothing of a request that was served."""
+        """Suppress the log line for a served request."""
 
     def log_error(self, format: str, *args: object) -> None:  # noqa: A002 the base class's name
-        """Name a request that failed, by its path and what the browser was told."""
+        """Log the path and the status of a failed request."""
         path = getattr(self, "path", "a request that is none")
         print(f"  {path}: {args[0] if args else format}", file=sys.stderr)
 
 
 def open_server(folder: Path, port: int, building: Building | None = None) -> ThreadingHTTPServer:
-    """Return a listening server of the files in `folder`, on `port` or, if taken, on a free one."""
+    """Return a listening server for `folder`, on `port` or, if that is taken, on a free port."""
     handler = partial(QuietHandler, directory=str(folder), building=building)
     try:
         return ThreadingHTTPServer((HOST, port), handler)
@@ -138,7 +142,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 
 def address(server: ThreadingHTTPServer) -> str:
-    """Return where a browser finds the website."""
+    """Return the URL of the served website."""
     return f"http://{HOST}:{server.server_port}/"
 
 

@@ -1,9 +1,9 @@
-"""The website's folders: what Jupyter Book reads, what it makes, and what readers get.
+"""Assemble the website's sources, build them with Jupyter Book, and publish the result.
 
-`_build/source` holds the pages, with the executed notebooks instead of those in git. Jupyter Book
-makes `_build/pages` of it, and what is new there goes to `_build/html` file by file, whole, so that
-the site can be read meanwhile. A file is only written when its content has changed: that is how
-Sphinx knows which pages to make again.
+`_build/source` holds the pages, with executed notebooks instead of those in Git. Jupyter Book
+builds `_build/pages` from it. Changed files are then copied to `_build/html` atomically, one by
+one, so that the site stays readable during the build. A file is written only when its content has
+changed, which is how Sphinx knows which pages to rebuild.
 """
 
 import hashlib
@@ -33,7 +33,7 @@ from redislab.views.static import STATIC_PATH
 
 STATUS = "book/status"
 BOOK = manifest.NAME
-"""The list of the book's files, for readers who keep all of it."""
+"""The list of the book's files, for readers who save it for offline use."""
 
 FRONT = """\
 <!doctype html>
@@ -47,11 +47,11 @@ FRONT = """\
 <body><p><a href="{page}">The Redis Lab</a></p></body>
 </html>
 """
-"""A folder's index page. Jupyter Book's own has no icon, so browsers ask for one in vain."""
+"""A folder's index page. Jupyter Book's own has no icon, so browsers request a missing one."""
 
 
 class Site:
-    """The website of a project, made of the runs that there are. `worlds` are those it shows."""
+    """The website, built from the available runs. `worlds` maps each lesson to the world shown."""
 
     def __init__(self, root: Path, lessons: Sequence[Lesson], worlds: Mapping[str, str]) -> None:
         self.html = root / "_build" / "html"
@@ -64,18 +64,18 @@ class Site:
         self._state = root / "_build" / "site.txt"
         self._maker: PageMaker | None = None
         self._complaints: list[str] = []
-        # The last page of each lesson, with what it was made of.
+        # Cache of each lesson's page, with the run and the modification time it was built from.
         self._made: dict[str, tuple[object, tuple[str, list[str]]]] = {}
 
     def close(self) -> None:
-        """End the process that makes pages."""
+        """Stop the Sphinx subprocess."""
         if self._maker:
             self._maker.close()
 
     def update(self, runs: Mapping[tuple[str, str], Run]) -> list[str]:
-        """Bring the website up to date with these runs, and return what is wrong with its pages.
+        """Update the website from these runs, and return the problems found in its pages.
 
-        A lesson that has not run gets a page that says so. Raises PagesError if there are no pages.
+        A lesson that has not run gets a notice. Raises PagesError if Sphinx fails.
         """
         problems = self._assemble(runs)
         frame, state = self._frame(), self._digest()
@@ -88,7 +88,7 @@ class Site:
                     shutil.rmtree(folder, ignore_errors=True)
             log = self._root / "_build" / "jupyter-book.log"
             self._maker = PageMaker(self._source, self._pages, self._doctrees, log)
-        # Until it is known to be good: Sphinx complains of a page only when it makes it.
+        # Save the state only after a clean build, since Sphinx warns only when it rebuilds a page.
         self._state.unlink(missing_ok=True)
         self._complaints += self._maker.make()
         self._publish()
@@ -97,7 +97,7 @@ class Site:
         return problems + list(dict.fromkeys(self._complaints))
 
     def add_labs(self) -> str:
-        """Let the labs of the pages run in browsers, and return why they cannot; "" if they can."""
+        """Build and publish the browser runtime for labs. Return an error message, or ""."""
         if not (self._root / "book" / "alive").exists():
             return ""
         labs = self.html / alive.FOLDER
@@ -107,20 +107,20 @@ class Site:
             _fill(labs, {alive.LIST: b"{}"})
             self._finish()
             return str(problem)
-        # The list last: what it names is there then.
+        # Write the index last, so that the files it lists already exist.
         names = sorted(_files(made), key=lambda name: name == alive.LIST)
         _fill(labs, {name: (made / name).read_bytes() for name in names})
         self._finish()
         return ""
 
     def _assemble(self, runs: Mapping[tuple[str, str], Run]) -> list[str]:
-        """Lay out what Jupyter Book reads; return a text for each output that no page can show."""
+        """Write the sources for Jupyter Book; return a message for each unsupported output."""
         root, problems = self._root, []
         files: dict[str, bytes] = {}
         for name in ("_config.yml", "_toc.yml"):
             files[name] = (root / name).read_bytes()
-        # Jupyter Book puts every script under _static on every page, which is right for this folder
-        # only; what a page loads when it needs it is an extra file.
+        # Jupyter Book adds every script under _static to every page, which is right only for
+        # book/static. Scripts that pages load on demand go under _extra.
         files["_extra/assets/plotly.min.js"] = _plotly_js().read_bytes()
         for folder, place in (
             (root / "book" / "extensions", "book/extensions"),
@@ -135,7 +135,7 @@ class Site:
         rules = "redislab/choosing/rules.toml"  # lesson 6.1 links to it, which makes it a download
         if (root / rules).exists():
             files[rules] = (root / rules).read_bytes()
-        # A service worker is in charge of its own folder, so it has to lie at the top.
+        # A service worker controls only its own folder, so it has to be at the site's root.
         offline = root / "book" / "alive" / "offline.js"
         if offline.exists():
             files["_extra/offline.js"] = offline.read_bytes()
@@ -158,7 +158,7 @@ class Site:
         return problems
 
     def _lesson(self, lesson: Lesson, run: Run | None) -> tuple[str, list[str]]:
-        """Return the notebook of a lesson's page, and a text for each output it cannot show."""
+        """Return the notebook for a lesson's page, and a message for each unsupported output."""
         made_of = (run, lesson.path.stat().st_mtime_ns)
         known = self._made.get(lesson.name)
         if known is None or known[0] != made_of:
@@ -166,7 +166,7 @@ class Site:
         return known[1]
 
     def _publish(self) -> None:
-        """Copy what is new to the folder that is served, each file whole; take away the rest."""
+        """Copy changed files to the served folder, each atomically, and delete obsolete ones."""
         # Without .nojekyll, GitHub Pages leaves out every folder whose name starts with "_".
         extras = {".nojekyll": b"", **_index_pages(self._root)}
         made = [name for name in _files(self._pages) if name not in extras]
@@ -185,20 +185,20 @@ class Site:
             _replace(self.html / name, content)
         labs = self.html / alive.FOLDER
         if not (labs / alive.LIST).exists():
-            _fill(labs, {alive.LIST: b"{}"})  # until they are made, pages find that there are none
+            _fill(labs, {alive.LIST: b"{}"})  # an empty index until the labs are built
         for name in set(_files(self.html)) - {*made, *extras, BOOK}:
             if not name.startswith((f"{alive.FOLDER}/", f"{LICENSES}/")):
                 (self.html / name).unlink()
         self._finish()
 
     def _finish(self) -> None:
-        """Write what depends on both pages and labs: the license texts, and last the manifest."""
+        """Write the files that depend on both pages and labs: licenses, then the manifest."""
         texts = license_files(self._root) if CREDITS in pages(self._root) else {}
         _fill(self.html / LICENSES, {PurePosixPath(path).name: texts[path] for path in texts})
         _replace(self.html / BOOK, manifest.manifest(self.html))
 
     def _frame(self) -> str:
-        """A digest of what changes all pages at once: then they are made from scratch."""
+        """Return a digest of the inputs that affect all pages and force a full rebuild."""
         root, digest = self._root, hashlib.sha256()
         for path in (
             root / "_config.yml",
@@ -213,7 +213,7 @@ class Site:
         return digest.hexdigest()[:32]
 
     def _digest(self) -> str:
-        """A digest of everything that the pages are made of."""
+        """Return a digest of all assembled source files."""
         digest = hashlib.sha256()
         for name in _files(self._source):
             digest.update(name.encode() + b"\0" + (self._source / name).read_bytes())
@@ -221,7 +221,7 @@ class Site:
 
 
 def _lesson_page(root: Path, lesson: Lesson, run: Run | None) -> tuple[str, list[str]]:
-    """Return the notebook of a lesson's page, and a text for each output that it cannot show."""
+    """Return the notebook for a lesson's page, and a message for each unsupported output."""
     notebook = nbformat.read(lesson.path, as_version=4)  # type: ignore[no-untyped-call]
     problems: list[str] = []
     if run is None:
@@ -240,7 +240,7 @@ def _lesson_page(root: Path, lesson: Lesson, run: Run | None) -> tuple[str, list
 
 
 def _index_pages(root: Path) -> dict[str, bytes]:
-    """Return an index.html for each folder of pages, which leads to the folder's first page."""
+    """Return an index.html for each folder of pages, which redirects to its first page."""
     found: dict[str, bytes] = {}
     for page in pages(root):
         for folder in PurePosixPath(page).parents:
@@ -261,14 +261,14 @@ def _replace(path: Path, content: bytes) -> None:
 
 
 def _files(folder: Path) -> list[str]:
-    """Return the files below a folder, by their paths in it, without what Python left there."""
+    """Return the relative paths of all files under a folder, except those in `__pycache__`."""
     found = sorted(path for path in folder.rglob("*") if path.is_file())
     names = [path.relative_to(folder).as_posix() for path in found]
     return [name for name in names if "__pycache__" not in name]
 
 
 def _fill(folder: Path, files: Mapping[str, bytes]) -> None:
-    """Have exactly these files in a folder, and write only those that differ."""
+    """Make a folder contain exactly these files, writing only those that differ."""
     for name in set(_files(folder)) - set(files):
         (folder / name).unlink()
     for name, content in files.items():

@@ -1,6 +1,6 @@
-"""The status page: when each notebook was run, in which world, for how long, with which versions.
+"""Generate the status page: each lesson's runs and run times, the machine, and package versions.
 
-It is written anew at each build, from the records of the runs that the pages were made of.
+Every build regenerates it from the records of the runs that the pages were built from.
 """
 
 import os
@@ -27,7 +27,7 @@ SHOWN = (
     ("jupyter-book", "makes the pages"),
     ("Sphinx", "under Jupyter Book"),
 )
-"""The packages that a reader may want to know the version of, and why."""
+"""The packages whose versions the page lists, each with its purpose."""
 
 
 NOT_RUN = "-"

@@ -1,6 +1,6 @@
-"""What the build says: lines that stay, and on a terminal one below them that is rewritten.
+"""Console output of the build: permanent lines, plus an updating status line on a terminal.
 
-A log gets the lines that stay, and nothing else.
+If the output is not a terminal, only the permanent lines are written.
 """
 
 import shutil
@@ -10,7 +10,7 @@ from typing import TextIO
 
 
 class Terminal:
-    """Writes lines, and keeps a last one up to date if somebody watches."""
+    """Writes lines of output, and maintains a status line below them if the stream is a TTY."""
 
     def __init__(self, stream: TextIO | None = None) -> None:
         self._stream = stream or sys.stdout
@@ -19,13 +19,13 @@ class Terminal:
         self._lock = threading.Lock()
 
     def say(self, text: str = "") -> None:
-        """Write lines that stay."""
+        """Write permanent output, clearing the status line first."""
         with self._lock:
             self._show("")
             self._write(f"{text}\n")
 
     def now(self, text: str) -> None:
-        """Say what is going on now, in place of what was said the last time."""
+        """Replace the status line. Does nothing unless the stream is a TTY."""
         if self._watched:
             width = shutil.get_terminal_size().columns - 1
             with self._lock:
@@ -33,25 +33,25 @@ class Terminal:
 
     def _show(self, text: str) -> None:
         if text != self._now:
-            # Back to the beginning of the line; spaces take away the end of a longer text.
+            # Return to the start of the line, and pad with spaces to erase a longer status.
             self._write(f"\r{text.ljust(len(self._now))}" + ("" if text else "\r"))
             self._now = text
 
     def _write(self, text: str) -> None:
-        # A terminal or a log of few letters gets question marks, not an error.
+        # Replace characters that the stream cannot encode with "?" instead of raising an error.
         encoding = self._stream.encoding or "utf-8"
         self._stream.write(text.encode(encoding, "replace").decode(encoding))
         self._stream.flush()
 
 
 def duration(seconds: float) -> str:
-    """Say how long something took."""
+    """Format a duration in minutes and seconds."""
     minutes, rest = divmod(round(seconds), 60)
     return f"{minutes} min {rest} s" if minutes else f"{rest} s"
 
 
 def roughly(seconds: float) -> str:
-    """Say how long something will take, as exactly as an estimate can be."""
+    """Format an estimated duration, rounded to five seconds or to whole minutes."""
     if seconds < 55:
         return f"{max(5, 5 * round(seconds / 5))} s"
     return f"{round(seconds / 60)} min"

@@ -1,8 +1,8 @@
-"""A browser over the built website, with the rest of the network cut off.
+"""Fixtures that open the built website in Chromium, with all other network access blocked.
 
-The site is the one in `_build/html` (make site); REDISLAB_SITE names another folder. Debian's
-Chromium is driven by its own driver and resolves only two names, both to this machine: a page
-that asks for anything but this machine's files fails.
+The site is read from `_build/html` (make site), or from the folder in REDISLAB_SITE. Debian's
+Chromium runs with its own chromedriver and resolves only two host names, both to this machine, so
+any request for an external resource fails.
 """
 
 import json
@@ -21,10 +21,10 @@ from tests.patience import PATIENCE
 
 ROOT = Path(__file__).resolve().parents[2]
 SECURE_HOST = "book.localhost"
-"""Remote as far as the pages can tell, and a secure context, like a host with https."""
+"""A host name that pages treat as remote and as a secure context, like an HTTPS host."""
 
 INSECURE_HOST = "book.test"
-"""A host with plain http: no secure context, so no service worker."""
+"""A plain HTTP host name: not a secure context, so it gets no service worker."""
 
 _MAPPED = ", ".join(f"MAP {host} 127.0.0.1" for host in (SECURE_HOST, INSECURE_HOST))
 _AS_ROOT = hasattr(os, "geteuid") and os.geteuid() == 0
@@ -37,8 +37,8 @@ FLAGS = (
     "--disable-background-networking",
     "--disable-component-update",
     "--disable-sync",
-    "--disable-smooth-scrolling",  # each of its frames is drawn by the processor here
-    "--disable-features=BackForwardCache",  # or the labs of pages that were left stay in memory
+    "--disable-smooth-scrolling",  # every frame is rendered on the CPU here
+    "--disable-features=BackForwardCache",  # or labs on earlier pages stay in memory
     f"--host-resolver-rules={_MAPPED}, MAP * ~NOTFOUND, EXCLUDE 127.0.0.1",
     *(["--no-sandbox"] if _AS_ROOT else []),  # Chromium refuses to start its sandbox as root
 )
@@ -97,16 +97,16 @@ def start_chromium():
 
 
 class Reader:
-    """A person with a browser: opens pages, and notices what went wrong on them."""
+    """A browser driver that opens pages of the site and collects their errors."""
 
     def __init__(self, browser, address):
         self.browser = browser
         self.address = address
 
     def open(self, page, size=LAPTOP, theme="light"):
-        """Open a page in a window of this size (CSS pixels) with this theme chosen before.
+        """Open a page in a window of this size (CSS pixels), with this theme preselected.
 
-        The browser has forgotten what was done on other pages.
+        Local storage is cleared first.
         """
         width, height = size
         self.browser.execute_cdp_cmd(
@@ -120,7 +120,7 @@ class Reader:
         added = self.browser.execute_cdp_cmd(
             "Page.addScriptToEvaluateOnNewDocument", {"source": script}
         )
-        self.complaints()  # what an earlier page left
+        self.complaints()  # discard errors from earlier pages
         self.browser.get(f"{self.address}/{page}")
         self.browser.execute_cdp_cmd("Page.removeScriptToEvaluateOnNewDocument", added)
         self.wait("return document.readyState === 'complete'")
@@ -136,7 +136,7 @@ class Reader:
         return self.run("return document.documentElement.dataset.theme")
 
     def turn_to(self, theme):
-        """Press the page's button for themes until it shows this one."""
+        """Click the page's theme button until the page shows this theme."""
         for _ in range(3):
             if self.theme() == theme:
                 return
@@ -144,7 +144,7 @@ class Reader:
         raise AssertionError(f"no press of the button turns to {theme}")
 
     def turn(self):
-        """Press the page's button for themes once: light, dark and the system's come in turn."""
+        """Click the theme button once; it cycles through light, dark and the system's theme."""
         self.run(
             "[...document.querySelectorAll('.theme-switch-button')]"
             ".find((button) => button.offsetParent).click()"
@@ -155,14 +155,14 @@ class Reader:
         return self.browser.execute_script(script, *arguments)
 
     def wait(self, script, seconds=20):
-        """Wait until a script in the page returns something true."""
+        """Wait until a script in the page returns a true value, and return that value."""
         from selenium.webdriver.support.ui import WebDriverWait
 
         waiting = WebDriverWait(self.browser, seconds * PATIENCE, poll_frequency=0.05)
         return waiting.until(lambda browser: browser.execute_script(script), script)
 
     def complaints(self):
-        """Return errors on the console and requests that failed or left this machine."""
+        """Return new console errors and warnings, and failed or external requests."""
         found = [
             entry["message"]
             for entry in self.browser.get_log("browser")
@@ -188,9 +188,9 @@ class Reader:
 
 @pytest.fixture
 def reader(chromium, address):
-    """Return a reader at the browser, who leaves nothing running there."""
+    """Yield a `Reader`; afterward, leave the page and clear service workers and caches."""
     yield Reader(chromium, address)
-    # A lab would play on, and a service worker would store every file of every later page.
+    # Otherwise a lab would keep running, and a service worker would cache every later page.
     chromium.get("about:blank")
     kept = {"origin": address, "storageTypes": "service_workers,cache_storage"}
     chromium.execute_cdp_cmd("Storage.clearDataForOrigin", kept)

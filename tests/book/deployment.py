@@ -32,7 +32,7 @@ INSTALLS = {
 }
 """The mode and the destination of each file, by its name."""
 
-# Hosts are named by the last number of their address in the files.
+# Hosts are identified by the last octet of their IP address in the lesson's files.
 PROXIES, SENTINELS = (11, 12), (31, 32, 33)
 MASTERS = {"shard-1": 21, "shard-2": 22, "shard-3": 23}
 REPLICAS = {24: 21, 27: 21, 25: 22, 28: 22, 26: 23, 29: 23}
@@ -94,7 +94,7 @@ done
 
 
 class Deployment:
-    """The hosts of the stack. Nothing runs until `start` names it."""
+    """The hosts of the stack, each emulated by a folder. No host runs until `start` is called."""
 
     def __init__(self, folder):
         self.folder = folder
@@ -128,7 +128,7 @@ class Deployment:
         return self.folder / str(host)
 
     def path(self, host, name):
-        """Return where a file of the lesson is installed on a host."""
+        """Return the path at which one of the lesson's files is installed on a host."""
         return self.root(host) / INSTALLS[name][1].lstrip("/")
 
     def address(self, host):
@@ -191,7 +191,7 @@ class Deployment:
         return self.spawn(sentinel, "reconfigure-proxies.sh", *words)
 
     def point(self, sentinels, shard, server):
-        """Make some Sentinels name another master, without the wait for a failover."""
+        """Point some Sentinels at another master, without waiting for a failover."""
         for sentinel in sentinels:
             self.ask(sentinel, "SENTINEL", "REMOVE", shard)
             self.ask(sentinel, "SENTINEL", "MONITOR", shard, *self.address(server), 2)
@@ -210,12 +210,12 @@ class Deployment:
         )
 
     def ask(self, host, *words, **options):
-        """Send one command on a new connection."""
+        """Send one command to a host on a new connection, and return the reply."""
         with self.client(host, **options) as client:
             return client.execute_command(*words)
 
     def routes(self, proxy):
-        """Return the servers that the running proxy sends keys to; None stands for errors."""
+        """Return the servers that the running proxy routes keys to; None stands for errors."""
         hosts = {str(port): host for host, port in self.ports.items()}
         script = "return string.match(redis.call('INFO', 'server'), 'tcp_port:(%d+)')"
         found = set()
@@ -269,7 +269,7 @@ class Deployment:
 
 
 class Result:
-    """The exit status and the output of a script, once it has ended."""
+    """Waits for a script to exit, and holds its exit status and output."""
 
     def __init__(self, process):
         self.output = process.communicate(timeout=20 * PATIENCE)[0]

@@ -1,4 +1,4 @@
-"""Small books for tests of the build: a project's folder with a few short lessons."""
+"""Helpers that create a minimal book project with a few short lessons, for tests of the build."""
 
 import shutil
 
@@ -10,7 +10,7 @@ from tests.tidy.tree import ROOT
 
 
 def notebook(*sources, title="A Small Lesson", world="sim", worlds=("sim", "live"), **about):
-    """Return a small notebook with a title and a cell of parameters."""
+    """Return a small notebook with a title and a parameters cell."""
     cells = [
         new_markdown_cell(f"# {title}"),
         new_code_cell(f'world = "{world}"\nseed = 7', metadata={"tags": ["parameters"]}),
@@ -22,7 +22,7 @@ def notebook(*sources, title="A Small Lesson", world="sim", worlds=("sim", "live
 
 
 def write_book(folder, lessons):
-    """Write a project with a first page, these notebooks by name, and what the build needs."""
+    """Write a project with a welcome page, these notebooks by name, and the build's inputs."""
     for name in ("extensions", "images", "static"):
         shutil.copytree(ROOT / "book" / name, folder / "book" / name)
     (folder / "book" / "moved.yml").write_text("old: welcome\n", encoding="utf-8")

@@ -1,4 +1,4 @@
-"""Labs that run in the page: what a visitor does first, a lesson's run taken over, no network."""
+"""Browser tests of in-page labs: the welcome lab, resuming a recording, and offline use."""
 
 import json
 import threading
@@ -21,7 +21,7 @@ ENTER = "\ue007"
 
 @pytest.fixture(scope="module")
 def labs(site):
-    """The website's labs; a site that was built without npm has none."""
+    """Return the content of alive.json, or skip if the site was built without labs."""
     about = json.loads((site / "alive" / "alive.json").read_text(encoding="utf-8"))
     if not about:
         pytest.skip("the website was built without labs: node, npm or the network was missing")
@@ -29,7 +29,7 @@ def labs(site):
 
 
 def take_over(reader):
-    """Press the button of the first recording that has one, by keyboard, and wait for its lab."""
+    """Resume the page's first recording as a live lab, by keyboard, and wait for the lab."""
     reader.wait("return document.querySelector('.lab-alive button')")
     button = reader.run("return document.querySelector('.lab-alive button')")
     reader.run("arguments[0].scrollIntoView({block: 'center'})", button)
@@ -38,7 +38,7 @@ def take_over(reader):
 
 
 def press(reader, label):
-    """Press a control of the lab that runs."""
+    """Click a button of the running lab."""
     reader.run(
         "[...document.querySelectorAll('.lab-controls button')]"
         ".find((one) => one.textContent === arguments[0]).click()",
@@ -47,7 +47,7 @@ def press(reader, label):
 
 
 def shows(reader, words):
-    """Wait until the drawing of the lab says this."""
+    """Wait until the lab's drawing contains this text."""
     script = "return document.querySelector('.lab-living .rl-stage').textContent.includes('{}')"
     reader.wait(script.format(words), START_SECONDS)
 
@@ -73,7 +73,7 @@ def test_a_reader_takes_a_run_over_in_its_middle_and_does_otherwise(reader, labs
     assert any("killed" in box for box in middle)
     take_over(reader)
     assert reader.run(BOXES, ".lab-living") == middle
-    # In the recording another server takes over; here the old master is back before that.
+    # In the recording a replica is promoted; here the old master restarts before that.
     press(reader, "restart")
     press(reader, "run 10 s")
     shows(reader, "+sdown")
@@ -107,7 +107,7 @@ const stage = document.querySelector(`${arguments[0]} .rl-stage`);
 const frame = () => new Promise(requestAnimationFrame);
 return frame().then(frame).then(() => [scrollY, stage.getBoundingClientRect().top]);
 """
-"""How far the page is scrolled and where a drawing is, once the browser has laid the page out."""
+"""Returns the scroll offset and the drawing's position, after the browser has done layout."""
 
 
 def test_time_runs_on_when_the_master_of_replicas_is_killed(reader, labs):
@@ -142,17 +142,17 @@ const slider = document.querySelector(`${arguments[0]} .rl-slider`);
 slider.value = slider.max * arguments[1];
 slider.dispatchEvent(new Event("input"));
 """
-"""Move a recording to a share of its time."""
+"""Seeks a recording to a fraction of its duration."""
 
 BOXES = """
 return [...document.querySelectorAll(`${arguments[0]} .rl-stage g`)].map((one) => one.textContent)
   .filter((text) => /^(redis|sentinel)-/.test(text));
 """
-"""What the drawing says of each node."""
+"""Returns the text of each node in the drawing."""
 
 
 def master_in(boxes):
-    """The server that is drawn as the master."""
+    """Return the name of the server that is drawn as the master."""
     return next(box[:7] for box in boxes if box[7:].startswith("master"))
 
 
@@ -166,7 +166,8 @@ def test_every_recording_of_a_run_comes_alive(reader, site, labs, page):
     reader.run("document.querySelectorAll('.lab-cover button').forEach((one) => one.click())")
     reader.run("document.querySelectorAll('article details').forEach((one) => { one.open = true })")
     if '"scenario":"' in (site / page).read_text(encoding="utf-8"):
-        reader.wait("return document.querySelector('[data-alive]')")  # all get theirs at once
+        # All recordings are marked at once
+        reader.wait("return document.querySelector('[data-alive]')")
     for view in reader.run("return [...document.querySelectorAll('[data-alive]')]"):
         reader.run("window.shown = arguments[0]", view)
         reader.run("window.shown.querySelector('.lab-alive button').click()")

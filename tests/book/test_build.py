@@ -1,4 +1,4 @@
-"""The build of a whole small website, as a reader meets it who opens it while lessons still run."""
+"""End-to-end test of building a small website while it is being served."""
 
 import filecmp
 import json
@@ -29,12 +29,12 @@ if not os.path.exists("tried"):
     raise TimeoutError("the machine is busy")
 print("it went on")
 """
-"""A lesson that fails once: it runs beside another, so it gets a second run."""
+"""A lesson that waits for a file and fails once. It runs in parallel, so it is retried."""
 
 
 @contextmanager
 def started(command):
-    """Start a build, and end it however the test ends."""
+    """Start a build, and terminate it when the block exits."""
     pipe = subprocess.PIPE
     with subprocess.Popen(command, cwd=ROOT, stdout=pipe, stderr=pipe, text=True) as build:
         try:
@@ -68,7 +68,7 @@ def test_a_reader_has_the_first_lesson_while_others_run_and_one_fails(tmp_path):
         def article(name):
             return BeautifulSoup(fetch(f"{name}.html"), "html.parser").find("article")
 
-        # The first lesson is there, and the one that waits says so and has its text already.
+        # The first lesson is ready; the pending one has a notice and already shows its text.
         assert "all is well" in article("good").get_text()
         assert article("slow").select(".lab-waiting")
         assert "building.js" in fetch("slow.html")
@@ -99,7 +99,7 @@ def assert_tells_of_the_failure(page):
 
 
 def assert_is_the_site_of_one_pass(root):
-    """Make the pages from scratch: what grew lesson by lesson must be the same, byte for byte."""
+    """Rebuild the pages from scratch, and check that the incremental build is byte-identical."""
     grown = (root / "_build" / "html").rename(root / "grown")
     for leftover in ("pages", "doctrees"):
         shutil.rmtree(root / "_build" / leftover)
@@ -119,7 +119,7 @@ def assert_is_the_site_of_one_pass(root):
 
 
 def words(site):
-    """Return the search index, without the words that no page has any more."""
+    """Return the search index, without terms that no page contains anymore."""
     text = (site / "searchindex.js").read_text(encoding="utf-8")
     index = json.loads(text.removeprefix("Search.setIndex(").removesuffix(")"))
     for kind in ("terms", "titleterms"):

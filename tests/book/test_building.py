@@ -1,4 +1,4 @@
-"""What the pages of a website say while the build still runs lessons, in a browser."""
+"""Browser tests of the progress that pages show while the build is still running lessons."""
 
 import threading
 
@@ -23,7 +23,7 @@ SECTIONS = "".join(
 
 @pytest.fixture
 def building(tmp_path, chromium):
-    """Serve a small website whose second lesson runs and whose third waits."""
+    """Serve a small website whose second lesson is running and whose third is queued."""
     for name, content in (("first", ""), ("second", WAITING + SECTIONS), ("third", WAITING)):
         page = PAGE.format(title=name.title(), content=content)
         (tmp_path / f"{name}.html").write_text(page, encoding="utf-8")
@@ -56,7 +56,7 @@ def test_the_navigation_marks_what_is_still_to_come_without_a_reload(building, c
     state.news, state.finished = {"lessons": {}, "total": 3, "seconds": 0}, True
     reader.wait("return document.querySelector('.lab-building, .lab-building-summary') === null")
     assert reader.run("return window.same")
-    # A page that is opened now is the file as it is.
+    # After the build, pages are served without the injected script.
     chromium.get(f"{site}first.html")
     assert reader.run("return document.scripts.length") == 0
 
@@ -75,7 +75,7 @@ def test_the_page_of_a_lesson_that_runs_turns_into_it_where_it_is_read(building,
     reader.wait(
         "return Math.abs(document.querySelector('#part-2').getBoundingClientRect().top) < 2"
     )
-    assert reader.run("return window.scrollY") > 2000  # what is new above pushed it down
+    assert reader.run("return window.scrollY") > 2000  # the new content above pushed it down
 
 
 @pytest.mark.browser

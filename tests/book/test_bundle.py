@@ -1,4 +1,4 @@
-"""What Python gets in a browser is derived from what is installed, and is enough by itself."""
+"""The browser's Python bundle contains all tracked files and is self-contained."""
 
 import subprocess
 import sys

@@ -1,4 +1,4 @@
-"""The cells of a page, run with CPython: what they show, and what could follow."""
+"""Tests of the page's cell runner under CPython: output, errors, limits and completion."""
 
 import asyncio
 import re
@@ -14,7 +14,7 @@ from tests.tidy.tree import ROOT
 
 
 class Page:
-    """Runs cells, and remembers what they have shown."""
+    """Runs cells, and records the messages that they send to the page."""
 
     def __init__(self):
         self.told = []

@@ -1,4 +1,4 @@
-"""What the run of a lesson depends on: what it read and started, and nothing else."""
+"""A cached lesson run is invalidated by changes to what it used, and by nothing else."""
 
 import json
 import os
@@ -35,7 +35,7 @@ import yaml
 
 @pytest.fixture(scope="module")
 def ran(tmp_path_factory):
-    """Run a lesson that reads and starts all kinds of things; return its project's folder."""
+    """Run a lesson with every kind of dependency, and return its project folder."""
     root = tmp_path_factory.mktemp("project").resolve()
     shelf = root / "shelf"
     shelf.mkdir()
@@ -52,7 +52,7 @@ def ran(tmp_path_factory):
 
 
 def reason(root):
-    """Return why the lesson has to run again; empty if its run is kept."""
+    """Return why the lesson must run again, or "" if its cached run is valid."""
     run, why = kept(root, read_lesson(root, "lesson"), "sim")
     assert (run is None) == bool(why)
     return why
@@ -67,7 +67,7 @@ def test_a_change_of_what_a_lesson_read_or_started_runs_it_again(ran, name):
     before, times = path.read_text(encoding="utf-8"), path.stat()
     path.write_text(f"{before}\n", encoding="utf-8")
     assert reason(ran).startswith(f"that used {name}")
-    # A file that is as it was, though its date is not, as `git checkout` leaves it.
+    # Restore the content but not the modification time, as `git checkout` does.
     path.write_text(before, encoding="utf-8")
     if name == "tool":
         os.utime(path, ns=(times.st_atime_ns, times.st_mtime_ns))

@@ -1,4 +1,4 @@
-"""What the pages promise: their examples run, and the option table is the program's own."""
+"""The README's examples run, and the appendix's option table matches the benchmark programs."""
 
 import re
 import shutil
@@ -14,7 +14,7 @@ OPTION = r"--?[A-Za-z0-9][a-z0-9-]*"
 
 
 def options_of_the_page(answer=None):
-    """Return the options in the page's tables; with `answer`, those whose last column says it."""
+    """Return the options in the appendix's tables, optionally filtered by the last column."""
     found = set()
     for line in APPENDIX.read_text(encoding="utf-8").splitlines():
         cells = [cell.strip() for cell in line.strip("|").split("|")]
@@ -27,7 +27,7 @@ def python_blocks(page):
     return re.findall(r"(?ms)^```python\n(.*?)^```", (ROOT / page).read_text(encoding="utf-8"))
 
 
-# What an example prints, by a piece of its code.
+# Each example's expected output, keyed by a fragment of its code.
 PRINTS = {
     "INFO clients": "connected_clients:",
     "with SentinelLab(": "redis-",

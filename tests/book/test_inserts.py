@@ -1,4 +1,4 @@
-"""What the build adds to pages that are not notebooks."""
+"""Tests of the insert directives that the build expands in Markdown pages."""
 
 import pytest
 
@@ -57,5 +57,5 @@ def test_the_run_on_the_first_page_is_kept_until_the_package_changes(tmp_path, m
     monkeypatch.setattr(inserts, "_package", lambda: "another")
     assert "Run 2" in filled(page, "welcome", [], tmp_path)
     assert len(list(tmp_path.iterdir())) == 1
-    # Its reader takes over at the moment that the page shows.
+    # The live lab resumes at the time of the frame that the page opens with.
     assert inserts.first_lab(tmp_path) == {"kind": "failover", "scenario": "{}", "time": 0.5}

@@ -57,7 +57,7 @@ def write_package(folder, name, more=""):
 
 @pytest.fixture
 def install(tmp_path):
-    """Run the installer with the real pip, on an index that has only sources of some packages."""
+    """Return a function that runs the installer with real pip; some packages have no wheel."""
     index, built, scratch = tmp_path / "index", tmp_path / "built", tmp_path / "scratch"
     for folder in (index, built, scratch):
         folder.mkdir()

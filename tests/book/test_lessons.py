@@ -1,4 +1,4 @@
-"""What every lesson must have, read from its notebook, and that the commands it gives work."""
+"""Checks of every lesson's structure, and of the shell commands and config files it shows."""
 
 import contextlib
 import re
@@ -19,10 +19,10 @@ from tests.book.conftest import ROOT
 
 LESSONS = [pytest.param(lesson, id=lesson.name) for lesson in lessons(ROOT)]
 SECTIONS = ("## Check yourself", "## One step on: real Redis", "## Summary", "## Exercises")
-# Those that lessons use for servers and proxies of the reader's own.
+# The ports that lessons use for servers and proxies that the reader starts.
 PORTS = r"\b(?:639\d|760\d|22121|22222)\b"
 
-# A person waits for a server that comes up in the background, and a busy machine takes its time.
+# Make redis-cli wait for a server that is still starting in the background, as a person would.
 PATIENCE = """
 redis-cli() {
   [ "$1" = --cluster ] || until command redis-cli "$1" "$2" PING >/dev/null 2>&1; do sleep 0.1; done
@@ -49,7 +49,7 @@ def session(lesson):
 
 
 def sessions():
-    """Return the sessions of all lessons that have one, as parameters of a test."""
+    """Return the shell session of each lesson that has one, as pytest parameters."""
     found = [pytest.param(session(lesson), id=lesson.name) for lesson in lessons(ROOT)]
     return [one for one in found if one.values[0]]
 
@@ -73,7 +73,7 @@ def test_a_lesson_says_how_long_it_takes_and_what_it_needs(lesson):
     assert re.fullmatch(words, line), line
     estimate = reading_of(nbformat.read(lesson.path, as_version=4)).minutes
     assert abs(lesson.minutes - estimate) <= 7, "run `python -m book.tools.minutes --write`"
-    assert lesson.minutes <= 30  # and a quarter of an hour for three exercises
+    assert lesson.minutes <= 30  # plus 15 minutes for the three exercises
 
 
 @pytest.mark.parametrize("lesson", LESSONS)
@@ -158,13 +158,13 @@ def test_the_commands_for_a_machine_of_ones_own_work(commands, tmp_path):
 
 
 def answers(port):
-    """Whether somebody listens on a port."""
+    """Return whether a local port accepts connections."""
     with socket.socket() as probe:
         return probe.connect_ex(("127.0.0.1", int(port))) == 0
 
 
 def daemons_in(folder):
-    """Return the processes whose working directory is in a folder: daemons belong to no group."""
+    """Return the processes whose working directory is in a folder; daemons leave their group."""
     found = []
     for process in psutil.process_iter():
         with contextlib.suppress(psutil.Error):
@@ -174,7 +174,7 @@ def daemons_in(folder):
 
 
 def end_daemons(folder):
-    """End what a session that broke off has left: it may wait for a directory that is gone."""
+    """Kill the daemons of an aborted session, which could wait forever for a deleted folder."""
     for process in daemons_in(folder):
         with contextlib.suppress(psutil.NoSuchProcess):
             process.kill()
@@ -192,7 +192,7 @@ def test_a_session_that_breaks_off_leaves_nothing(tmp_path):
 
 
 def configuration_files():
-    """Return the configuration files that lessons write, as parameters of a test."""
+    """Return the configuration files that lessons write, as pytest parameters."""
     return [
         pytest.param(text, id=name)
         for lesson in lessons(ROOT)
@@ -209,13 +209,13 @@ def test_our_command_takes_the_configuration_file_of_a_lesson(text, tmp_path):
     program = "sentinel" if re.search(r"(?m)^sentinel ", text) else "server"
     command = [sys.executable, "-m", "redislab", program, str(path), "--maxmemory", "lots"]
     done = subprocess.run(command, cwd=tmp_path, capture_output=True, text=True, check=False)
-    # Every line of the file was taken: the only mistake is the one that was added to it.
+    # Every line of the file was accepted: the only error is the option that the test added.
     assert done.returncode == 1
     assert ">>> 'maxmemory \"lots\"'" in done.stdout + done.stderr
 
 
 def proxies_files():
-    """Return the configuration files of proxies that lessons show, as parameters of a test."""
+    """Return the proxy configuration files that lessons show, as pytest parameters."""
     return [
         pytest.param(text, id=f"{lesson.name}-{number}")
         for lesson in lessons(ROOT)

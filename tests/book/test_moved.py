@@ -1,4 +1,4 @@
-"""Links that readers may have saved: pages that have moved lead on, and so do their sections."""
+"""Old links keep working: moved pages redirect to their new URLs, including section anchors."""
 
 import re
 
@@ -9,12 +9,12 @@ from book.tools.moved import moved_pages
 from tests.book.conftest import ROOT
 
 LINKS = ROOT / "tests" / "book" / "links.txt"
-"""Pages of an earlier website, and their sections."""
+"""Links to the pages and sections of an earlier version of the website."""
 
 
 @pytest.fixture
 def book(tmp_path):
-    """Return a function that writes a small book with these moved pages, and reads them."""
+    """Return a function that writes a moved.yml into a small book and builds its redirects."""
 
     def moved(lines):
         (tmp_path / "book").mkdir(exist_ok=True)

@@ -1,4 +1,4 @@
-"""Which Node.js the build uses, and what it reports when there is none."""
+"""Tests of how the build selects Node.js, and of its messages when there is none."""
 
 import json
 import os

@@ -1,4 +1,4 @@
-"""Every page of the built website, read as files: nothing from elsewhere, nothing missing."""
+"""Static checks of the built pages: no external resources, broken links or missing content."""
 
 import re
 from urllib.parse import unquote, urldefrag, urlsplit

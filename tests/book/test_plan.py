@@ -1,4 +1,4 @@
-"""Which cells a page runs before the one whose button was pressed."""
+"""Tests of `plan.mjs`, which chooses the cells to run before the one that a reader clicked."""
 
 import json
 import shutil

@@ -1,4 +1,4 @@
-"""What readers do on the pages and find again: an answer, a lesson read to its end, a new start."""
+"""Browser tests of saved reading progress: answers, finished lessons, and starting over."""
 
 import shutil
 import threading
@@ -131,7 +131,7 @@ def test_an_answer_is_still_there_after_a_reload_and_so_is_what_it_covered(reade
     visit(reader, "notebooks/one")
     assert (verdicts(reader), covers(reader)) == (said, 0)
     assert reader.run("return document.querySelectorAll('.rl-locked').length") == 2
-    # The same questions on another page are that page's own.
+    # Answers are stored per page, even for identical questions.
     visit(reader, "notebooks/two")
     assert covers(reader) == 2
 

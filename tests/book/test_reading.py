@@ -1,4 +1,4 @@
-"""The built website as its readers meet it: on a laptop, on a phone, by keyboard, in the dark."""
+"""Browser tests of the site's usability: laptop and phone layouts, keyboard use, both themes."""
 
 import pytest
 
@@ -10,10 +10,10 @@ pytestmark = [pytest.mark.site, pytest.mark.browser, pytest.mark.xdist_group("si
 PAGES = [f"{page}.html" for page in pages(ROOT)]
 LESSONS = [f"{lesson.name}.html" for lesson in lessons(ROOT)]
 SHORT = [f"{lesson.name}.html" for lesson in lessons(ROOT) if lesson.minutes is not None]
-HEIGHT_MAX = 20_000  # pixels of a lesson on a laptop: more is not finished in one sitting
+HEIGHT_MAX = 20_000  # a lesson's height in laptop pixels; more is too long for one sitting
 
 
-@pytest.mark.turns(2)  # every page each time, in one of the two sizes
+@pytest.mark.turns(2)  # every page on every commit, alternating between the two sizes
 @pytest.mark.parametrize(
     ("size", "themes"),
     [(LAPTOP, ("light", "dark")), (PHONE, ("dark", "light"))],
@@ -21,7 +21,7 @@ HEIGHT_MAX = 20_000  # pixels of a lesson on a laptop: more is not finished in o
 )
 @pytest.mark.parametrize("page", [*PAGES, "index.html", "search.html", "genindex.html"])
 def test_a_page_can_be_read_in_both_themes(reader, page, size, themes):
-    """Open it in the theme that was chosen before, and turn to the other with the page's button."""
+    """Open the page in a preselected theme, then switch to the other with the theme button."""
     reader.open(page, size, themes[0])
     shown = reader.run(INKS)
     for theme in themes:
@@ -40,7 +40,7 @@ INKS = """
 return [...document.querySelectorAll(".lab-chart")].map((box) =>
   box.querySelector(".main-svg") && box.querySelector(".js-plotly-plot").layout.font.color);
 """
-"""The color of the letters of every chart, nothing for one that is not drawn."""
+"""Returns the font color of every chart, or null for a chart that is not drawn."""
 
 MISFITS = """
 return [...document.querySelectorAll(".lab-chart")].filter((box) => box.offsetParent)
@@ -49,7 +49,7 @@ return [...document.querySelectorAll(".lab-chart")].filter((box) => box.offsetPa
     || Math.abs(drawn.height - box.clientHeight) > 2)
   .map(([box, drawn]) => [box.clientWidth, box.clientHeight, drawn.width, drawn.height]);
 """
-"""Charts that do not fit their boxes, which grow on a phone by what a legend takes."""
+"""Returns the charts that do not fit their boxes. On a phone, boxes grow to hold the legend."""
 
 FAINT = """
 const parse = (text) => (text.match(/[\\d.]+/g) ?? []).map(Number);
@@ -77,7 +77,7 @@ for (const element of document.querySelectorAll(
 }
 return faint;
 """
-"""Text without the contrast of 4.5 that WCAG asks for."""
+"""Returns the text whose contrast ratio is below the 4.5 that WCAG requires."""
 
 NAMELESS = """
 const named = (e) => (e.getAttribute("aria-label") || e.title || e.textContent || "").trim()
@@ -87,7 +87,7 @@ return [...document.querySelectorAll("button, a[href], input, select, summary")]
   .filter((e) => e.type !== "hidden" && e.offsetParent && !named(e))
   .map((e) => e.outerHTML.slice(0, 120));
 """
-"""Controls that a screen reader could not name."""
+"""Returns the controls that have no accessible name for screen readers."""
 
 
 @pytest.mark.turns(3)
@@ -95,7 +95,7 @@ return [...document.querySelectorAll("button, a[href], input, select, summary")]
 def test_replays_play_pause_change_speed_and_slide(reader, page):
     reader.open(page)
     reader.run("document.querySelectorAll('.lab-cover button').forEach((one) => one.click())")
-    # Solutions are folded away, and some have a replay in them.
+    # Solutions are collapsed, and some contain a replay.
     reader.run("document.querySelectorAll('article details').forEach((one) => { one.open = true })")
     views = reader.run(
         "return [...document.querySelectorAll('.redislab-view .rl-player')]"
@@ -103,7 +103,7 @@ def test_replays_play_pause_change_speed_and_slide(reader, page):
     )
     assert views or not reader.run("return document.querySelector('.redislab-view .rl-player')")
     for view in views:
-        # A view that asks first plays only what was foretold.
+        # A view that asks for a prediction plays only after the prediction is submitted.
         reader.run(
             "const form = [...arguments[0].querySelectorAll('form')]"
             ".find((one) => !one.hidden && one.querySelector('select[required]'));"
@@ -112,20 +112,20 @@ def test_replays_play_pause_change_speed_and_slide(reader, page):
             "form.querySelector('.rl-commit').click()",
             view,
         )
-        # Slide to the beginning, by keyboard: focus the slider and press Home.
+        # Seek to the beginning by keyboard: focus the slider and press Home.
         slider = reader.run("return arguments[0].querySelector('.rl-slider')", view)
         reader.run("arguments[0].scrollIntoView({block: 'center'})", view)
         reader.run("arguments[0].focus()", slider)
         slider.send_keys("\ue011")  # Home
         at = "return Number(arguments[0].querySelector('.rl-slider').value)"
         assert reader.run(at, view) == 0
-        # Step on by keyboard, and back.
+        # Step forward and back by keyboard.
         slider.send_keys("\ue014")  # right arrow
         stepped = reader.run(at, view)
         assert stepped > 0
         slider.send_keys("\ue012")  # left arrow
         assert reader.run(at, view) == 0
-        # As fast as it goes, play to the end, or pause on the way.
+        # Play at the highest speed, and pause unless the replay has already ended.
         reader.run(
             "const speed = arguments[0].querySelector('select');"
             "speed.selectedIndex = speed.options.length - 1;"
@@ -155,8 +155,8 @@ def test_what_gives_a_prediction_away_is_covered_until_it_is_made(reader, page):
         ".every((one) => getComputedStyle(one).visibility === 'hidden')"
     )
     assert reader.run(hidden)
-    # Commit to the first prediction by keyboard: the first choice, or a number.
-    # Where two are asked in a row, the later one has the covers.
+    # Submit the first prediction by keyboard: the first choice, or a number.
+    # If two questions come in a row, the covers belong to the second.
     asking = reader.run(
         "const cells = [...document.querySelectorAll('.cell.tag_asks, .cell.tag_waits')];"
         "return cells[cells.findIndex((one) => one.classList.contains('tag_waits')) - 1]"
@@ -174,7 +174,7 @@ def test_what_gives_a_prediction_away_is_covered_until_it_is_made(reader, page):
         )
         == 1
     )
-    # Give up the last one: its check tells the answer, and nothing stays covered for it.
+    # Give up on the last question: its check reveals the answer, and its covers disappear.
     rest = reader.run(covers)
     reader.run(
         "[...document.querySelectorAll('.rl-verdict button')].at(-1).click();"
@@ -208,7 +208,7 @@ def test_the_menu_of_a_phone_opens_and_leads_to_a_lesson(reader):
 def test_the_search_finds_a_word_of_the_glossary(reader):
     reader.open("search.html?q=throughput")
     reader.wait("return document.querySelectorAll('#search-results li').length > 0")
-    # Around what was found stands the text, not the list of the page's headings.
+    # The excerpts show the text around each match, not the page's table of contents.
     reader.wait("return document.querySelectorAll('#search-results .context').length > 3")
     excerpts = reader.run("return document.querySelector('#search-results').innerText")
     assert "Contents" not in excerpts

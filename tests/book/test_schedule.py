@@ -1,4 +1,4 @@
-"""Which lesson runs next, and how long the rest takes."""
+"""Tests of the order in which lessons run, and of the estimate of the remaining time."""
 
 from pathlib import Path
 
@@ -31,7 +31,7 @@ def test_lessons_that_measure_run_alone_and_at_the_end():
 def test_a_lesson_that_was_opened_has_its_turn_next():
     assert next_jobs([A, B, C], [], 1, ["c"]) == [C]
     assert next_jobs([A, B, C], [], 2, ["b", "c"]) == [C, B]
-    # One that measures gets the machine as soon as the others are done.
+    # A lesson that must run alone starts as soon as the running ones are done.
     assert next_jobs([A, MEASURES], [B], 4, ["measures"]) == []
     assert next_jobs([A, MEASURES], [], 4, ["measures"]) == [MEASURES]
 

@@ -1,4 +1,4 @@
-"""The files of lesson 6.2, with real servers, Sentinels and proxies, through their failures."""
+"""Failure tests of lesson 6.2's deployment files, with real servers, Sentinels and proxies."""
 
 import contextlib
 import re
@@ -39,13 +39,13 @@ def proxy(hosts):
 
 @pytest.fixture
 def stack(proxy):
-    """The same with the Sentinels and the second proxy. No replicas, so no failover can happen."""
+    """The `proxy` hosts plus the Sentinels and proxy 12. Without replicas, no failover happens."""
     proxy.start(*SENTINELS, 12)
     return proxy
 
 
 def check_passes(stack, proxy, *words):
-    # Like keepalived, ask again: a busy machine can exceed the script's own timeouts.
+    # Retry like keepalived does, because a busy machine can exceed the script's own timeouts.
     until(
         lambda: stack.run(proxy, "check-proxy.sh", *words).ok,
         lambda: repr(stack.run(proxy, "check-proxy.sh", *words)),
@@ -148,7 +148,7 @@ def test_a_real_failover_moves_one_proxy_at_once_and_the_other_when_it_returns(h
     assert all(hosts.ask(12, "SET", key, "new") for key in KEYS)
     check_passes(hosts, 12)
 
-    # It returns with its old file. So does the old master, which still believes it is one.
+    # The proxy returns with its old file. The old master returns too, still acting as a master.
     hosts.start(11)
     check_fails(hosts, 11, "shard-2 may have moved")
     hosts.start(22)

@@ -1,4 +1,4 @@
-"""The tools that make the website: what they refuse, what they keep, and how the server behaves."""
+"""Tests of the website's build tools: validation, run caching, static outputs, and the server."""
 
 import json
 import re
@@ -117,7 +117,7 @@ def test_a_run_is_kept_for_each_world(project):
 
 
 def settings(**values):
-    """Return a small notebook with these parameters besides its own."""
+    """Return a small notebook with these additional parameters."""
     book = notebook("print(seconds, requests)")
     book.cells[1].source += "".join(f"\n{name} = {value!r}" for name, value in values.items())
     return book
@@ -200,7 +200,7 @@ def test_a_build_that_is_stopped_leaves_nobody_behind(tmp_path, how):
         assert any("ipykernel_launcher" in " ".join(each.cmdline()) for each in others)
         build.send_signal(how)
         said = build.communicate()[1]
-        # The kernel asks once a second whether its parent is there.
+        # The kernel checks once per second whether its parent is alive.
         assert psutil.wait_procs(others, timeout=30)[1] == []
     if how != signal.SIGKILL:
         assert (build.returncode, said.strip()[:7]) == (130, "Stopped")
@@ -339,7 +339,7 @@ def test_the_minutes_of_a_lesson_are_counted_from_what_its_page_shows(project):
         new_code_cell("view"),
     ]
     one = reading_of(content)
-    # Title and parameters, x = 1, the text, both questions, the session, and the last two.
+    # Title, parameters, x = 1, the text, both questions, the %%redis cell, and "One more."
     assert one == Reading(3 + 4 + 2 + 175 + 4 + 2 + 2 + 2, choices=1, numbers=1, outputs=2)
     assert one.minutes == pytest.approx(194 / 175 + 0.5 + 1 + 2 / 3)
     correct(write(content), one.rounded)

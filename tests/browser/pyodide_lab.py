@@ -1,4 +1,4 @@
-"""Chapter 1's lab inside Pyodide: its last expression is what the test reads."""
+"""Chapter 1's lab as a script for Pyodide; `test_pyodide.py` checks its last expression."""
 
 import asyncio
 import datetime as dt

@@ -1,8 +1,8 @@
-"""The lessons in JupyterLab, as a reader runs them: its real front end, a kernel, a browser.
+"""End-to-end tests of the lessons in JupyterLab, with its real front end, a kernel and a browser.
 
 `jupyter lab` runs on a copy of the notebooks, with a token, on the loopback interface, and with
-folders of its own for everything that it remembers. Every process that comes out of it carries a
-mark in its environment, by which the last test finds what is left.
+private folders for all of its state. All of its descendant processes inherit a marker environment
+variable, which the last test uses to find leftovers.
 """
 
 import json
@@ -31,7 +31,7 @@ LESSON_2 = "01-measure/benchmark.ipynb"
 LESSON_3 = "02-replication/read-write-split.ipynb"
 CONTROLS = "controls.ipynb"
 MARK = "REDISLAB_TEST_MARK"
-QUIET = {"fetchNews": "false", "checkForUpdates": False}  # no question that covers the page
+QUIET = {"fetchNews": "false", "checkForUpdates": False}  # no pop-up over the page
 
 pytestmark = [
     pytest.mark.browser,
@@ -42,7 +42,7 @@ pytestmark = [
 
 
 class JupyterLab:
-    """A running `jupyter lab`: where it is, and what has come out of it."""
+    """A running `jupyter lab` server, with its address and its descendant processes."""
 
     def __init__(self, folder):
         self.folder = folder
@@ -93,7 +93,7 @@ class JupyterLab:
         pytest.fail((self.folder / "log").read_text())
 
     def processes(self, *words):
-        """Return what has come out of it and still runs, with all of these words in its command."""
+        """Return the command lines of its running processes that contain all of these words."""
         found = []
         for process in psutil.process_iter():
             try:
@@ -105,7 +105,7 @@ class JupyterLab:
         return found
 
     def stop(self):
-        """End it as a closed terminal does, and wait; return what is left of it."""
+        """Send SIGTERM, wait for the exit, and return any leftover processes."""
         self.process.send_signal(signal.SIGTERM)
         self.process.wait(30)
         ends = time.monotonic() + 10 * PATIENCE
@@ -115,7 +115,7 @@ class JupyterLab:
 
 
 class Workbench:
-    """A reader in front of JupyterLab."""
+    """Drives JupyterLab in a browser, as a reader would."""
 
     def __init__(self, browser, lab):
         self.browser = browser
@@ -130,7 +130,7 @@ class Workbench:
         )
 
     def wait(self, script, *arguments, seconds=60):
-        """Wait until a script in the page returns something true; return that."""
+        """Wait until a script in the page returns a true value, and return that value."""
         ends = time.monotonic() + seconds * PATIENCE
         while time.monotonic() < ends:
             found = self.run(script, *arguments)
@@ -141,7 +141,7 @@ class Workbench:
         raise TimeoutError(script)
 
     def command(self, name, seconds=120):
-        """Run one of JupyterLab's commands and wait for its end."""
+        """Run a JupyterLab command and wait for it to finish."""
         self.run(
             "window.done = null; window.jupyterapp.commands.execute(arguments[0])"
             ".then(() => { window.done = 'yes'; }, (e) => { window.done = String(e); })",
@@ -150,11 +150,14 @@ class Workbench:
         assert self.wait("return window.done", seconds=seconds) == "yes"
 
     def open(self, path, least=10):
-        """Save what is open, open a copy of a notebook of so many cells and wait for its kernel."""
+        """Save the open notebook, open a copy of another, and wait for its kernel.
+
+        Also wait until more than `min_cells` cells have loaded.
+        """
         if self.run("return book?.context?.model.dirty"):
             self.command("docmanager:save")
-        # What another test ran in a notebook, or had open in a workspace, JupyterLab shows again,
-        # and complains of widgets that are gone.
+        # Use a fresh copy and workspace. Otherwise JupyterLab restores what another test ran or
+        # opened, and logs errors about widgets that no longer exist.
         token = secrets.token_hex(4)
         notebooks = self.lab.folder / "notebooks"
         original, path = path, path.replace(".ipynb", f"-{token}.ipynb")
@@ -169,7 +172,7 @@ class Workbench:
         )
 
     def choose(self, text):
-        """Make the code cell that holds this text the active one, in view; return its number."""
+        """Select and scroll to the code cell that contains this text; return its index."""
         at = self.run(
             "return cells.findIndex((cell) => cell.model.type === 'code'"
             " && cell.model.sharedModel.source.includes(arguments[0]))",
@@ -182,14 +185,14 @@ class Workbench:
         return at
 
     def within(self, at, selector, which=0):
-        """Wait for an element in a cell's output and return it, in the middle of the window."""
+        """Wait for an element in a cell's output, scroll it into view, and return it."""
         script = "return cells[arguments[0]].node.querySelectorAll(arguments[1])[arguments[2]]"
         found = self.wait(script, at, selector, which)
         self.run("arguments[0].scrollIntoView({block: 'center'})", found)
         return found
 
     def button(self, at, name):
-        """Return the button of a cell's output that bears this name."""
+        """Return the button with this label in a cell's output."""
         script = (
             "return [...cells[arguments[0]].node.querySelectorAll('button')]"
             ".find((one) => one.textContent.trim() === arguments[1])"
@@ -199,7 +202,7 @@ class Workbench:
         return found
 
     def text(self, at, selector):
-        """Return what an element of a cell's output says, in letters or as a label."""
+        """Return the text and the aria-label of an element in a cell's output."""
         return self.run(
             "const one = cells[arguments[0]].node.querySelector(arguments[1]);"
             "return one ? one.textContent + ' ' + (one.getAttribute('aria-label') ?? '') : ''",
@@ -208,7 +211,7 @@ class Workbench:
         )
 
     def says(self, at, selector, words, seconds=30):
-        """Wait until an element of a cell's output says these words."""
+        """Wait until an element in a cell's output has this text in its content or label."""
         self.wait(
             "const one = cells[arguments[0]].node.querySelector(arguments[1]);"
             "return one && (one.textContent + ' ' + (one.getAttribute('aria-label') ?? ''))"
@@ -220,7 +223,7 @@ class Workbench:
         )
 
     def outputs(self):
-        """Return [number, type, text] of every output."""
+        """Return [cell index, type, text] for every output."""
         return self.run(
             "return cells.flatMap((cell, at) => cell.model.type !== 'code' ? [] :"
             " [...Array(cell.model.outputs.length).keys()].map((i) =>"
@@ -241,7 +244,7 @@ class Workbench:
         )
 
     def complaints(self):
-        """Return what went wrong on the console, and requests that left this machine."""
+        """Return console errors and external requests."""
         found = [
             entry["message"]
             for entry in self.browser.get_log("browser")
@@ -254,7 +257,7 @@ class Workbench:
 
 @pytest.fixture(scope="module")
 def jupyterlab(tmp_path_factory):
-    """Run JupyterLab on a copy of the notebooks, quick ones."""
+    """Run JupyterLab on a copy of the notebooks, with parameters that make them fast."""
     folder = tmp_path_factory.mktemp("jupyterlab")
     shutil.copytree(
         ROOT / "notebooks",
@@ -311,8 +314,8 @@ def browser(tmp_path_factory):
     chromium = webdriver.Chrome(options=options, service=Service(driver, port=free_port()))
     chromium.set_page_load_timeout(60)
     chromium.set_script_timeout(30)
-    # anywidget gives up on a view whose script is not there within two seconds. Beside other tests,
-    # while JupyterLab draws what a whole notebook has printed, it may take longer.
+    # anywidget gives up on a view whose script does not load within two seconds. That can take
+    # longer in a parallel test run, while JupyterLab renders a whole notebook's output.
     patience = "const wait = AbortSignal.timeout; AbortSignal.timeout = (ms) => wait(20 * ms);"
     chromium.execute_cdp_cmd("Page.addScriptToEvaluateOnNewDocument", {"source": patience})
     yield chromium
@@ -321,7 +324,7 @@ def browser(tmp_path_factory):
 
 @pytest.fixture
 def workbench(browser, jupyterlab):
-    """Return a reader, who finds nothing to complain of at the end."""
+    """Yield a JupyterLab driver, and check afterward that the browser logged no errors."""
     reader = Workbench(browser, jupyterlab)
     yield reader
     assert reader.complaints() == []
@@ -329,7 +332,7 @@ def workbench(browser, jupyterlab):
 
 def test_lesson_1_runs_and_its_widgets_answer(workbench):
     workbench.open(LESSON_1)
-    # Commit to a prediction first, and then run everything: Python knows the answer by then.
+    # Submit a prediction before running the rest, so that its check sees the answer.
     workbench.choose("bytes_guess = predict")
     workbench.command("notebook:run-all-above")
     workbench.command("notebook:run-cell")
@@ -346,20 +349,20 @@ def test_lesson_1_runs_and_its_widgets_answer(workbench):
     assert workbench.run(f"return cells.filter({never}).length") == 0
     assert any(text.startswith("You said 33 bytes: right.") for _, _, text in outputs)
 
-    # The conversation: what is typed goes to the server, and its bytes come back.
+    # The wire view: typed commands go to the server, and the reply bytes are shown.
     talk = workbench.choose("talk = WireView")
     workbench.within(talk, ".rl-form input").send_keys("ECHO hello\n")
     workbench.says(talk, ".rl-talk", "ECHO hello")
     workbench.says(talk, ".rl-message:last-of-type", "server → client")
     assert workbench.python("talk.recording.frames[-1].state['segments'][1]['text']") == "'5'"
-    # By keyboard: to the beginning, and a step on.
+    # By keyboard: seek to the beginning, then step forward.
     slider = workbench.within(talk, ".rl-slider")
     slider.send_keys("\ue011")
     workbench.says(talk, ".rl-clock", "step 1 of")
     slider.send_keys("\ue014")
     workbench.says(talk, ".rl-clock", "step 2 of")
 
-    # A choice by keyboard: the arrow goes to the next one and not to the next cell, Enter commits.
+    # Choose by keyboard: the arrow selects the next option, not the next cell; Enter submits.
     choice = workbench.choose("freed_guess = predict")
     workbench.run("arguments[0].focus()", workbench.within(choice, "input[type=radio]"))
     workbench.browser.switch_to.active_element.send_keys(" \ue015")
@@ -369,7 +372,7 @@ def test_lesson_1_runs_and_its_widgets_answer(workbench):
     assert workbench.python("freed_guess.guess") == "'used_memory alone'"
     assert workbench.run("return book.content.activeCellIndex") == choice
 
-    # The node: its buttons do what they say.
+    # The server view: each button has its labeled effect.
     view = workbench.choose("view = lab.view()")
     before = workbench.python("client.dbsize()")
     workbench.button(view, "write 1,000 keys").click()
@@ -390,7 +393,7 @@ def test_a_cell_that_is_run_again_takes_the_place_of_its_lab_and_of_its_view(wor
     workbench.python("globals().update(first=lab)")
     workbench.command("notebook:run-cell")
     assert workbench.python("(first.closed, lab.closed, first is lab)") == "(True, False, False)"
-    # A view follows the cells that come after it, until its own is run again.
+    # A view refreshes after every later cell, until its own cell is rerun.
     workbench.choose("bytes_guess = predict")
     workbench.command("notebook:run-cell")
     following = "len(get_ipython().events.callbacks['post_run_cell'])"
@@ -404,7 +407,7 @@ def test_the_dashboard_of_lesson_2_starts_and_stops_and_an_interrupt_leaves_noth
     workbench, jupyterlab
 ):
     workbench.open(LESSON_2)
-    # `dashboard.wait` belongs to the recording; here the buttons do it all.
+    # `dashboard.wait` is only for the recording; here the buttons control the run.
     board = workbench.choose("dashboard = BenchmarkDashboard.of")
     source = "from redislab.views import BenchmarkDashboard\n"
     source += "dashboard = BenchmarkDashboard.of(lab, seconds=30)\ndashboard"
@@ -427,7 +430,7 @@ def test_the_dashboard_of_lesson_2_starts_and_stops_and_an_interrupt_leaves_noth
     frames = "len(dashboard.recording.frames)"
     assert int(workbench.python(frames)) < 30 * 4
 
-    # A cell that measures for a minute is interrupted: its generator goes with it.
+    # Interrupting a one-minute measurement also stops its load generator.
     at = workbench.choose("def measure(clients)")
     workbench.run(
         "cells[arguments[0]].model.sharedModel.source = 'lab.measure(\"GET\", duration_s=60.0)'", at
@@ -440,7 +443,7 @@ def test_the_dashboard_of_lesson_2_starts_and_stops_and_an_interrupt_leaves_noth
     assert [one for one in workbench.outputs() if one[1] == "error" and one[0] == at]
     assert workbench.python("lab.client().ping()") == "True"
 
-    # A live view watches its node from a thread: one, however often its cell is run.
+    # A live view polls its node from exactly one thread, however often its cell is run.
     workbench.run("cells[arguments[0]].model.sharedModel.source = 'view = lab.view()\\nview'", at)
     for _ in range(3):
         workbench.command("notebook:run-cell")
@@ -459,7 +462,7 @@ def test_the_replicas_of_lesson_3_do_what_buttons_say_and_the_meter_what_its_sli
     drawing = ".rl-stage > svg"
     workbench.says(view, drawing, "redis-6381: replica, follows redis-6379, link up, in step")
 
-    # What is pressed in the drawing is what the buttons are for.
+    # Clicking an element in the drawing selects it as the target of the buttons.
     link = "cells[arguments[0]].node.querySelectorAll('.rl-pick')[1]"
     workbench.run(f"{link}.dispatchEvent(new MouseEvent('click', {{bubbles: true}}))", view)
     workbench.wait(
@@ -489,7 +492,7 @@ def test_the_replicas_of_lesson_3_do_what_buttons_say_and_the_meter_what_its_sli
         workbench.command("notebook:run-cell")
     workbench.within(chart, ".main-svg")
 
-    # The meter: one step of its slider by keyboard, and what is measured follows the law.
+    # The meter: move its slider one step by keyboard; the measured share matches the formula.
     for text in ("lab = ReplicationLab(world", "meter = StaleReadMeter", "for lag in (0.0"):
         meter = workbench.choose(text)
         workbench.command("notebook:run-cell")
@@ -510,7 +513,7 @@ def test_time_runs_while_a_reader_looks_and_goes_back_to_where_it_is_forked(work
     workbench.says(view, drawing, "The Sentinels name redis-1")
     workbench.button(view, "start a client").click()
 
-    # Time runs, also while cells run that let time pass themselves.
+    # Time keeps playing, even while cells that advance time themselves are running.
     workbench.button(view, "play time").click()
     workbench.button(view, "pause time")
     cell = workbench.choose("lab.run_for(0.05)")
@@ -527,7 +530,7 @@ def test_time_runs_while_a_reader_looks_and_goes_back_to_where_it_is_forked(work
     assert float(stands) > 6
     assert workbench.python("view.panel.complaint") == "('', '')"
 
-    # Back to three seconds, by keyboard to the beginning of the recording, and on from there.
+    # Seek to the beginning of the recording by keyboard, fork there, and continue.
     workbench.within(view, ".rl-slider").send_keys("\ue011")
     workbench.says(view, ".rl-clock", "2.3 s /")
     workbench.button(view, "Fork from here").send_keys("\ue007")
@@ -537,7 +540,7 @@ def test_time_runs_while_a_reader_looks_and_goes_back_to_where_it_is_forked(work
     workbench.says(view, ".rl-clock", "/ 12.3")
     assert workbench.python("lab.now, view.lab.master.name") == f"({stands}, 'redis-1')"
 
-    # Out as a file, and in again.
+    # Export the scenario to a file, and import it again.
     folder = jupyterlab.folder / "downloads"
     workbench.browser.execute_cdp_cmd(
         "Browser.setDownloadBehavior", {"behavior": "allow", "downloadPath": str(folder)}

@@ -1,4 +1,4 @@
-"""The simulated world in Pyodide: the package as a wheel, under node, without a network."""
+"""Run the sim world in Pyodide under Node.js, with the package as a wheel and no network."""
 
 import json
 import os
@@ -19,7 +19,7 @@ pytestmark = [pytest.mark.node, pytest.mark.slow, pytest.mark.timeout(300), pyte
 
 @pytest.fixture(scope="module")
 def pyodide():
-    """The folder of npm's pyodide, fetched once; without node this is skipped, but not in CI."""
+    """Return the folder of npm's pyodide, fetched once. Skip without Node.js, or fail in CI."""
     if shutil.which("node") is None or shutil.which("npm") is None:
         if os.environ.get("CI"):
             pytest.fail("node and npm are needed for the Pyodide test")
@@ -34,7 +34,7 @@ def pyodide():
 
 @pytest.fixture(scope="module")
 def wheels(tmp_path_factory):
-    """Our wheel, built now, and those of what it needs, fetched once."""
+    """Return a freshly built redislab wheel, and the cached wheels of its dependencies."""
     fetched = CACHE / "wheels"
     pip = [sys.executable, "-m", "pip", "--disable-pip-version-check", "-q"]
     if len(list(fetched.glob("*.whl"))) != len(DEPENDENCIES):
@@ -59,7 +59,7 @@ def test_the_first_chapters_lab_runs_in_pyodide(pyodide, wheels):
     assert json.loads(printed.splitlines()[-1]) == {
         "counted": [1, 2, 3],
         "hour": 3600,
-        # The words of Linux, which has another number for it than a browser.
+        # Linux's message and errno, although the errno is different in a browser.
         "killed": "ConnectionError: Error 111 connecting to 127.0.0.1:6379."
         " Connect call failed ('127.0.0.1', 6379).",
         "after": None,

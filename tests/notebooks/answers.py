@@ -1,11 +1,11 @@
-"""The answers that a lesson's checks must give, and those that a run of it gave.
+"""Load a lesson's expected answers, and extract the actual answers from an executed notebook.
 
-`answers/<lesson>.yml` has a line for each prediction, by the name that the notebook gives it:
+`answers/<lesson>.yml` has one line per prediction, keyed by its variable name in the notebook:
 
     bytes_guess: 33
     write_guess: The replica refuses
 
-What a lesson answers comes from a rule, so it is the same in every world and with every seed.
+A lesson derives each answer from a rule, so it is the same in every world and with every seed.
 """
 
 import json
@@ -22,13 +22,13 @@ _RECORDING = re.compile(r'<script type="application/json">(\{"events":.*?)</scri
 
 
 def expected(name: str) -> dict[str, str | float] | None:
-    """Return the right answers of a lesson by prediction, None if nobody wrote them down yet."""
+    """Return a lesson's expected answers by prediction, or None if it has no answers file."""
     path = FOLDER / f"{Path(name).name}.yml"
     return yaml.safe_load(path.read_text(encoding="utf-8")) if path.exists() else None
 
 
 def checks(notebook: Any) -> Iterator[tuple[str, Any]]:
-    """Yield the name of each prediction that a notebook checks, and the cell that does."""
+    """Yield the name of each prediction that a notebook checks, with the checking cell."""
     for cell in notebook.cells:
         if cell.cell_type == "code":
             for name in re.findall(r"(?m)^check\(\s*(\w+)", cell.source):
@@ -36,9 +36,9 @@ def checks(notebook: Any) -> Iterator[tuple[str, Any]]:
 
 
 def given(executed: Path) -> dict[str, Mapping[str, Any]]:
-    """Return what each check of an executed notebook told, by prediction.
+    """Return the result of each check in an executed notebook, by prediction.
 
-    Of interest are `answer`, and `agrees`: whether the run gave the same answer as the rule.
+    The relevant keys are `answer`, and `agrees`: whether the run matched the rule's answer.
     """
     notebook = nbformat.read(executed, as_version=4)
     return {name: _verdict(cell) for name, cell in checks(notebook)}

@@ -1,8 +1,8 @@
 """Every lesson runs from top to bottom in every world that it allows, and its answers are right.
 
-The runs are those of the website's build: one that was made from the same notebook, package and
-versions is taken as it is, anything else is run here, and measures for a shorter time. In `make
-test` the worlds that the website does not show take turns. `make notebooks` runs all in full.
+The tests share the website build's cache: a run with the same notebook, package and versions is
+reused, and any other runs here with shortened measurements. In `make test`, the worlds that the
+website does not show rotate across commits. `make notebooks` runs all of them in full.
 """
 
 import nbformat
@@ -36,7 +36,7 @@ def test_runs_from_top_to_bottom_and_gives_the_right_answers(lesson, world):
         return
     told = given(executed_path(ROOT, lesson.name, world))
     assert {name: check["answer"] for name, check in told.items()} == right
-    if world == "sim":  # nothing disturbs a simulation, so its runs show what the rules say
+    if world == "sim":  # a simulation has no noise, so its runs must agree with the rules
         assert {name: check["run"] for name, check in told.items() if not check["agrees"]} == {}
 
 

@@ -1,4 +1,4 @@
-"""A process forks while a lab is open, or after it was closed: the child ends, the lab goes on."""
+"""Forking while a lab is open, or after it was closed, affects neither the child nor the lab."""
 
 from __future__ import annotations
 
@@ -56,7 +56,7 @@ print(*codes, os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
 def test_a_child_ends_and_the_lab_goes_on(world: str):
     if world == "redis" and shutil.which("redis-server") is None:
         pytest.skip("there is no redis-server")
-    # Plain is the world 'live' on the event loop of Python, as where uvloop is not installed.
+    # "plain" is the live world on the standard asyncio loop, as when uvloop is not installed.
     code = "import sys; sys.modules['uvloop'] = None\n" if world == "plain" else ""
     done = subprocess.run(
         [sys.executable, "-c", code + FORKS, "live" if world == "plain" else world],

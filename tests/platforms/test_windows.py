@@ -1,4 +1,4 @@
-"""What readers run on Windows, on a Python that lacks what Windows lacks (`windows/`)."""
+"""Run the labs, programs and book build under the Windows emulation in `windows/`."""
 
 from __future__ import annotations
 
@@ -18,14 +18,14 @@ from tests.book.smallbook import notebook, write_book
 
 HERE = Path(__file__).parent
 ROOT = HERE.parents[1]
-BREAK = signal.SIGQUIT  # plays Ctrl-Break
+BREAK = signal.SIGQUIT  # stands in for Ctrl-Break
 LIMIT_SECONDS = 240
 
 pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="made for Python on Linux")
 
 
 def surroundings(**more: str) -> dict[str, str]:
-    """The environment of a Python that takes itself for one on Windows, in Western Europe."""
+    """Return the environment variables that emulate Windows with a Western European code page."""
     path = os.pathsep.join([str(HERE / "windows"), str(ROOT)])
     return {**os.environ, "PYTHONPATH": path, "PYTHONIOENCODING": "cp1252", **more}
 
@@ -53,7 +53,7 @@ def program(*words: str) -> subprocess.Popen[str]:
 
 
 def end(process: subprocess.Popen[str], number: signal.Signals, sign: str) -> str:
-    """Wait for a line of its log, send a signal, return the rest of the log."""
+    """Wait for a log line that contains `marker`, send a signal, and return the remaining log."""
     assert process.stdout is not None
     try:
         while sign not in (line := process.stdout.readline()):

@@ -1,4 +1,4 @@
-"""What all of Redis's own tests need."""
+"""Fixtures for running Redis's own Tcl test suite."""
 
 from __future__ import annotations
 

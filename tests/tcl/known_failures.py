@@ -43,7 +43,7 @@ MAY_FAIL = {
 
 
 def surprises(unit: str, failed: Iterable[str], passed: Iterable[str]) -> list[str]:
-    """Return a line for each test of a unit whose outcome is not the one on record."""
+    """Return a message for each test of a unit whose outcome contradicts the known failures."""
     known = KNOWN_FAILURES.get(unit, {})
     excused = known | MAY_FAIL.get(unit, {})
     return [

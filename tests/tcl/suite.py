@@ -1,13 +1,13 @@
-"""Runs units of Redis's own test suite, which is written in Tcl.
+"""Run units of Redis's own Tcl test suite against our programs or the real ones.
 
-The suite comes with Redis's sources (Debian's source package `redis`). Most units are run in its
-external mode, against a server that listens: it starts no servers of its own and leaves out what
-needs them. A few units are all about how a server starts; there the suite starts the program that
-it is given. Each run has a folder to itself, made of links into the sources, so that runs may go on
-side by side and the sources stay as they are.
+The suite ships with Redis's sources (Debian's source package `redis`). Most units run in its
+external mode, against a server that is already listening: the suite starts no servers and skips the
+tests that need to. A few units test server startup, so there the suite starts a given program. Each
+run gets its own folder of symlinks into the sources, so runs can be parallel and never modify the
+sources.
 
-The tests of Sentinel are a suite of their own, which starts five Sentinels and five servers. So are
-those of Redis Cluster, with twenty nodes.
+Sentinel has a separate suite, which starts five Sentinels and five servers. So does Redis Cluster,
+with twenty nodes.
 """
 
 from __future__ import annotations
@@ -34,17 +34,17 @@ SOURCE_VARIABLE = "REDISLAB_REDIS_SOURCE"
 SOURCE_FOLDER = Path(__file__).parents[2] / "_build" / "redis-source"
 PROGRAMS = ("server", "cli", "benchmark", "sentinel", "check-aof", "check-rdb")
 
-# The suite's own processes talk to each other over one of so many ports below a base port; its
-# servers get those from there on. It looks by itself which of them are free.
+# The suite's own processes communicate over one of this many ports below the base port; its servers
+# use the ports from the base port up. The suite finds the free ones itself.
 TALK_PORTS = 32
 
-REAL_PROGRAM = None  # the one that is installed
+REAL_PROGRAM = None  # use the installed program
 OUR_PROGRAM = (sys.executable, "-m", "redislab", "server")
 OUR_SENTINEL = (sys.executable, "-m", "redislab", "sentinel")
 
 _ESCAPES = re.compile(r"\x1b\[[0-9;]*m")
-# A test of the suites of Sentinel and cluster: the time, its name, and how it went. What it prints
-# itself stands before that, up to many lines.
+# A result in the Sentinel and cluster suites: a timestamp, the test's name, and its outcome. The
+# test's own output, possibly many lines, comes before the outcome.
 _TIME = r"^\d\d:\d\d:\d\d> "
 _TIMED_OUTCOME = re.compile(
     rf"{_TIME}([^\n]*?): .*?(OK$|FAILED|(?={_TIME})|\Z)", re.MULTILINE | re.DOTALL
@@ -56,13 +56,13 @@ _OUTCOME = re.compile(
 
 @dataclass(frozen=True)
 class Outcome:
-    """What one run of a unit said.
+    """The results of one run of a unit.
 
     Attributes:
-        passed: names of the tests that passed, in the order they ran.
-        failed: names of those that did not.
-        finished: whether the unit came to its end in time.
-        output: everything the suite printed, without colors.
+        passed: The names of the tests that passed, in the order they ran.
+        failed: The names of the tests that failed.
+        finished: Whether the unit ran to completion within the timeout.
+        output: Everything that the suite printed, without color codes.
     """
 
     passed: tuple[str, ...]
@@ -72,14 +72,14 @@ class Outcome:
 
 
 def find_source() -> Path | None:
-    """The folder of Redis's sources, or None if they are not here."""
+    """Return the folder of Redis's sources, or None if they are not available."""
     named = os.environ.get(SOURCE_VARIABLE)
     folders = [Path(named)] if named else sorted(SOURCE_FOLDER.glob("redis-*/"))
     return next((folder for folder in folders if (folder / "runtest").is_file()), None)
 
 
 def need_source() -> Path:
-    """The folder of Redis's sources; without them or Tcl the test is skipped, in CI it fails."""
+    """Return the folder of Redis's sources. Without them or Tcl, skip the test, or fail in CI."""
     found, reason = find_source(), "tclsh is not installed (Debian package tcl)"
     if found is None:
         reason = (
@@ -94,13 +94,13 @@ def need_source() -> Path:
 
 
 def run_unit(source: Path, unit: str, port: int, timeout_s: float) -> Outcome:
-    """Run one unit, such as `unit/type/string`, against the server at a port.
+    """Run one unit, such as `unit/type/string`, against a running server.
 
     Args:
-        source: the folder of Redis's sources.
-        unit: the unit's name.
-        port: where the server listens.
-        timeout_s: how long the unit may take, in seconds; then it is ended.
+        source: The folder of Redis's sources.
+        unit: The unit's name.
+        port: The server's port.
+        timeout_s: Seconds after which the unit is killed.
     """
     with _work_folder(source) as folder:
         return _run(folder, unit, timeout_s, "--host", HOST, "--port", str(port))
@@ -117,12 +117,11 @@ def run_unit_with_program(
     """Run one unit with servers that the suite starts itself.
 
     Args:
-        source: the folder of Redis's sources.
-        unit: the unit's name.
-        program: the words that start a server, before the name of its configuration file; None
-            for the real one.
-        timeout_s: how long the unit may take, in seconds; then it is ended.
-        without: names of tests of the unit that are left out.
+        source: The folder of Redis's sources.
+        unit: The unit's name.
+        program: The server's command line, up to the config file name; None for real Redis.
+        timeout_s: Seconds after which the unit is killed.
+        without: The names of tests to skip.
     """
     left_out = [word for name in without for word in ("--skiptest", name)]
     with _work_folder(source) as folder:
@@ -137,14 +136,14 @@ def run_sentinel_units(
     server: tuple[str, ...] | None,
     timeout_s: float,
 ) -> Outcome:
-    """Run units of the tests of Sentinel, such as `01`, one after the other on the same processes.
+    """Run units of the Sentinel suite, such as `01`, in sequence on the same processes.
 
     Args:
-        source: the folder of Redis's sources.
-        units: the beginnings of the units' names.
-        sentinel: the words that start a Sentinel; None for the real one.
-        server: the words that start a server; None for the real one.
-        timeout_s: how long all may take, in seconds; then they are ended.
+        source: The folder of Redis's sources.
+        units: Prefixes of the units' names.
+        sentinel: The command that starts a Sentinel; None for the real one.
+        server: The command that starts a server; None for the real one.
+        timeout_s: Seconds after which the whole run is killed.
     """
     with _work_folder(source) as folder:
         _put_program(folder, "redis-sentinel", sentinel)
@@ -155,13 +154,13 @@ def run_sentinel_units(
 def run_cluster_units(
     source: Path, units: tuple[str, ...], program: tuple[str, ...] | None, timeout_s: float
 ) -> Outcome:
-    """Run units of the tests of Redis Cluster, such as `02`, one after the other on the same nodes.
+    """Run units of the Redis Cluster suite, such as `02`, in sequence on the same nodes.
 
     Args:
-        source: the folder of Redis's sources.
-        units: the beginnings of the units' names.
-        program: the words that start a node; None for the real one.
-        timeout_s: how long all may take, in seconds; then they are ended.
+        source: The folder of Redis's sources.
+        units: Prefixes of the units' names.
+        program: The command that starts a node; None for the real one.
+        timeout_s: Seconds after which the whole run is killed.
     """
     with _work_folder(source) as folder:
         _put_program(folder, "redis-server", program)
@@ -169,10 +168,10 @@ def run_cluster_units(
 
 
 def _run_instances(folder: Path, suite: str, units: tuple[str, ...], timeout_s: float) -> Outcome:
-    """Run units of one of the two suites that start all their processes at the beginning."""
+    """Run units of the Sentinel or cluster suite, which start all their processes up front."""
     _give_time_to_start(folder)
     chosen = [word for unit in units for word in ("--single", f"tests/{unit}")]
-    # Its own ports are for all runs the same, and some of them the kernel's.
+    # The suite's default ports are the same for every run, and overlap the ephemeral range.
     with port_block() as ports:
         instances = folder / "tests" / "instances.tcl"
         _change(instances, "sentinel_base_port 20000", f"sentinel_base_port {ports[0]}")
@@ -183,7 +182,7 @@ def _run_instances(folder: Path, suite: str, units: tuple[str, ...], timeout_s: 
 
 
 def _put_program(folder: Path, name: str, program: tuple[str, ...] | None) -> None:
-    """Put a program in the place of one of Redis's, if there is one to put there."""
+    """Replace one of Redis's programs with a wrapper for `program`, unless that is None."""
     if program is None:
         return
     start = folder / "src" / name
@@ -193,19 +192,19 @@ def _put_program(folder: Path, name: str, program: tuple[str, ...] | None) -> No
 
 
 def _give_time_to_start(folder: Path) -> None:
-    """Have the suite try for a minute, and not for five seconds, until a server answers.
+    """Make the suite wait a minute instead of five seconds for a server to respond.
 
-    Else it starts another one on another port, and the first, which Python has not loaded yet on a
-    busy machine, reads that port in their common file and takes it.
+    Otherwise the suite starts a second server on another port. On a busy machine the first one is
+    still loading Python; it then reads the new port from their shared config file and takes it.
     """
     _change(folder / "tests" / "instances.tcl", "$port 100] == 0", "$port 1200] == 0")
 
 
 def _let_load_breathe(folder: Path) -> None:
-    """Have the clients that write all the time wait for milliseconds between two requests.
+    """Make the suite's load generators sleep a few milliseconds between requests.
 
-    Some units have three to five of them for minutes. Without a pause they take the processors from
-    all tests beside them; with it they still write a hundred times a second and more, each.
+    Some units run three to five of them for minutes. Unthrottled, they starve parallel tests of
+    CPU; throttled, each still writes at least a hundred times per second.
     """
     helpers = folder / "tests" / "helpers"
     _change(helpers / "gen_write_load.tcl", "while 1 {", "while 1 { after 3;")
@@ -214,7 +213,7 @@ def _let_load_breathe(folder: Path) -> None:
 
 
 def _change(script: Path, old: str, new: str) -> None:
-    """Change a script in a folder of links, in which the sources stay as they are."""
+    """Replace text in a script of the symlinked work folder, without touching the sources."""
     text = script.read_text(encoding="utf-8")
     assert old in text, f"{script.name} of the suite is another one now"
     if script.parent.is_symlink():
@@ -239,7 +238,7 @@ def _run(folder: Path, unit: str, timeout_s: float, *options: str) -> Outcome:
 
 
 def _run_command(folder: Path, words: list[str], timeout_s: float) -> tuple[str, bool]:
-    """Run a command of the suite: what it printed, and whether it came to its end in time."""
+    """Run a command of the suite; return its output, and whether it finished in time."""
     with (folder / "output").open("w+b") as sink:
         process = subprocess.Popen(
             words,
@@ -265,7 +264,7 @@ def _run_command(folder: Path, words: list[str], timeout_s: float) -> tuple[str,
 
 
 def read_outcome(output: str, *, finished: bool) -> Outcome:
-    """Read what the suite printed. A test that failed once has failed, whatever else it did."""
+    """Parse the suite's output. A test that failed even once counts as failed."""
     plain = _ESCAPES.sub("", output)
     outcomes: dict[str, bool] = {}
     for status, name in _OUTCOME.findall(plain):
@@ -279,7 +278,7 @@ def read_outcome(output: str, *, finished: bool) -> Outcome:
 
 
 def read_timed_outcome(output: str, *, finished: bool) -> Outcome:
-    """Read what the suites of Sentinel and cluster print; it ends in `GOOD!` where all is well."""
+    """Parse the output of the Sentinel or cluster suite, which ends in `GOOD!` on success."""
     plain = _ESCAPES.sub("", output)
     outcomes = _TIMED_OUTCOME.findall(plain)
     return Outcome(
@@ -298,7 +297,7 @@ def _work_folder(source: Path) -> Iterator[Path]:
             (folder / part).mkdir(parents=True)
         for start in ("runtest", "runtest-sentinel", "runtest-cluster"):
             (folder / start).symlink_to(source / start)
-        # The suites of Sentinel and cluster have their working folders beside their tests.
+        # The Sentinel and cluster suites keep their working folders next to their tests.
         for inside in ("tests", "tests/sentinel", "tests/cluster"):
             for entry in sorted((source / inside).iterdir()):
                 if entry.name not in {"tmp", "sentinel", "cluster"}:

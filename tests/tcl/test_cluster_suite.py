@@ -1,7 +1,7 @@
-"""Redis's own tests of Redis Cluster, with nodes of ours that they start, stop, kill and restart.
+"""Run Redis's own Cluster tests against our nodes, which they start, stop, kill and restart.
 
-The suite of cluster starts twenty nodes, which a machine of two processors has to itself for some
-minutes; so its units have their turns rarely. Those of the ordinary suite start two to five.
+The cluster suite starts twenty nodes, which saturate a two-core machine for minutes, so its units
+come up rarely in the rotation. The cluster units of the main suite start two to five nodes.
 """
 
 from __future__ import annotations
@@ -14,8 +14,8 @@ from tests.tcl.suite import OUR_PROGRAM, run_cluster_units, run_unit_with_progra
 
 pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(2000)]
 
-# Units that share their nodes, and how many tests they have at the least. Redis has switched 20 and
-# 21 off itself.
+# Groups of units that share their nodes, with the minimum number of tests in each. Redis itself
+# disables units 20 and 21.
 GROUPS = {
     ("00", "01", "02"): 44,
     ("03",): 140,
@@ -33,7 +33,7 @@ GROUPS = {
     ("24", "25"): 21,
     ("27", "28"): 31,
 }
-# Of each unit of the ordinary suite, how many tests it has.
+# The number of tests in each cluster unit of the main suite.
 UNITS = {
     "cluster": 13,
     "cluster-scripting": 3,

@@ -1,8 +1,8 @@
-"""Redis's own tests, of the units a data server can be judged by, on the real server and on ours.
+"""Run the standalone-server units of Redis's own test suite against real Redis and our server.
 
-What the real server passes here is the measure: tests of it that need what the suite's external
-mode does not give are left out by the suite itself. The units that it leaves out whole are run with
-servers that it starts. Ours must pass each of them that `known_failures.py` doesn't list.
+The tests that the real server passes here are the baseline; the suite itself skips tests that its
+external mode cannot support. Units that it would skip entirely run with servers that the suite
+starts. Our server must pass every baseline test that `known_failures.py` doesn't list.
 """
 
 from __future__ import annotations

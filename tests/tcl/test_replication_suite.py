@@ -1,7 +1,7 @@
-"""Redis's own tests of replication, with servers of ours that the suite starts, stops and kills.
+"""Run Redis's own replication tests against our servers, which the suite starts, stops and kills.
 
-All of their tests pass, except those in `known_failures.py`. The long units take a minute or more,
-and have their turn more rarely.
+All tests pass except those in `known_failures.py`. The long units take a minute or more, so they
+come up less often in the rotation.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ from tests.tcl.suite import OUR_PROGRAM, run_unit_with_program
 
 pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(1000)]
 
-# Of each unit, how many tests of different names there are at the least.
+# The minimum number of distinct test names in each unit.
 UNITS = {
     "replication-2": 7,
     "replication-3": 7,

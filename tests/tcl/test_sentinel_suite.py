@@ -1,10 +1,10 @@
-"""Redis's own tests of Sentinel, with ours in the place of the Sentinels, of the servers, of both.
+"""Run Redis's own Sentinel tests with our Sentinels, our servers, or both.
 
-They start five Sentinels and five servers, kill and restart them, and change their settings: a
-failover and a Sentinel that was away (01), replicas that are down meanwhile and come back (02), a
-failover by hand (05). All forms pass all three, and our Sentinels all other units, too. Those are
-judged over real servers only: one counts on a server that is up again within two seconds of being
-killed (00), one on a save that a child of the killed server ends (12).
+The tests start five Sentinels and five servers, and kill, restart and reconfigure them: a failover
+while a Sentinel is down (01), replicas that are down during a failover and return (02), and a
+manual failover (05). Every combination passes these three units, and our Sentinels also pass all
+the others. Those run only with real servers: one expects a killed server to be back within two
+seconds (00), and one expects the killed server's child process to finish a save (12).
 """
 
 from __future__ import annotations
@@ -23,13 +23,13 @@ from tests.tcl.suite import (
 
 pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(1000)]
 
-# The Sentinels, and the servers that they watch.
+# The Sentinel program, and the server program that it monitors.
 FORMS = {
     "all ours": (OUR_SENTINEL, OUR_PROGRAM),
     "our Sentinels over real servers": (OUR_SENTINEL, REAL_PROGRAM),
     "real Sentinels over our servers": (REAL_PROGRAM, OUR_PROGRAM),
 }
-# Of each unit, how many tests it has.
+# The number of tests in each unit.
 UNITS = {"01": 10, "02": 16, "05": 11}
 MORE_UNITS = {
     "00": 17,

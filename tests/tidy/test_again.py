@@ -1,4 +1,4 @@
-"""A test that fails beside others gets a second run, alone, and only that one is forgiven."""
+"""Tests of `pytest --again`, which reruns failed tests alone and accepts those that then pass."""
 
 import subprocess
 import sys
@@ -76,7 +76,7 @@ def test_good():
 
 
 def run(folder, *words, **files):
-    """Run a suite of these files; return its exit code, its last lines, and all that it printed."""
+    """Run pytest on these files; return the exit code, the rerun summary, and the full output."""
     for name, text in files.items():
         (folder / f"test_{name}.py").write_text(text, encoding="utf-8")
     (folder / "pytest.ini").write_text("[pytest]\nmarkers = slow", encoding="utf-8")
@@ -94,7 +94,7 @@ def run(folder, *words, **files):
 
 
 def outcomes(lines):
-    """Return what the last lines say of each test: its name to both outcomes."""
+    """Parse the rerun summary into the first and second outcome of each test, by name."""
     starts = [at for at, line in enumerate(lines) if line.startswith("test_")]
     return {lines[at].partition("::")[2]: tuple(lines[at + 1 : at + 3]) for at in starts}
 

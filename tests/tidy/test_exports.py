@@ -1,4 +1,4 @@
-"""A package's public names mean the same, whichever of its modules have been imported."""
+"""Importing a submodule does not shadow a public name of its package."""
 
 import importlib
 import pkgutil

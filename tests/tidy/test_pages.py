@@ -1,4 +1,4 @@
-"""What the sources of the book must keep to, so that pages work without network and stay clean."""
+"""Lint rules for the book's sources, which keep the pages self-contained and consistent."""
 
 import json
 import re
@@ -8,7 +8,7 @@ import pytest
 from book.tools.lessons import GENERATED, lessons, pages
 from tests.tidy.tree import ROOT, files, name
 
-# Written in halves, so that this file does not find itself.
+# Split in halves, so that a search for these names does not match this file.
 HOSTS = tuple(
     "".join(halves)
     for halves in (
@@ -56,7 +56,7 @@ def test_no_source_of_the_site_names_a_host_that_serves_scripts():
 def test_every_notebook_is_in_the_table_of_contents():
     listed = {f"{page}.ipynb" for page in pages(ROOT)}
     lone = [name(path) for path in NOTEBOOKS if name(path) not in listed]
-    # Exercise sheets have their solutions with them, and the website must not.
+    # Exercise sheets contain their solutions, so they must stay off the website.
     assert [path for path in lone if not path.startswith("notebooks/sheets/")] == []
     assert [page for page in pages(ROOT) if page.startswith("notebooks/sheets/")] == []
 

@@ -1,4 +1,4 @@
-"""How tests are handed out to processes: one setup, one process; long ones first; plain names."""
+"""Tests of xdist scheduling: groups share a worker, slow tests go first, and IDs stay runnable."""
 
 import subprocess
 import sys

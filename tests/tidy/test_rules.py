@@ -1,4 +1,4 @@
-"""The rules of the house that a program can check, read off the source."""
+"""Static checks of the project's conventions: determinism, import layers, and file hygiene."""
 
 import ast
 import re
@@ -7,7 +7,7 @@ import pytest
 
 from tests.tidy.tree import ROOT, files, name, tree
 
-pytestmark = pytest.mark.xdist_group("source")  # which one process parses, once
+pytestmark = pytest.mark.xdist_group("source")  # so that one worker parses the sources once
 
 NODE_CODE = (
     *("redislab/wire", "redislab/engine", "redislab/server"),
@@ -17,7 +17,7 @@ NODE_CODE = (
 ALLOWED_CLOCKS = {
     "redislab/server/main.py": "`redislab server` is a process; it hands its clock to the node",
 }
-"""Files of node code that may name a clock or a random source of the process, and why."""
+"""Files that may use the system clock or a global random source, each with the reason."""
 
 MODULES_OF_CHANCE = {
     "time": {"time", "time_ns", "monotonic", "monotonic_ns", "perf_counter", "sleep"},
@@ -55,19 +55,19 @@ ROOMS_BELOW = {
 }
 
 ALLOWED_UPWARD = {
-    # `lab.view()` is where a reader looks for the view of a lab; it is imported when it is called.
+    # `lab.view()` is where readers expect a lab's view; it imports the view lazily.
     ("labs", "views"),
-    # Likewise the diagram of a run of a schedule.
+    # The same applies to the diagram of a chaos run.
     ("chaos", "views"),
 }
 
 LINES_MAX = 600
 LONG_FILES: dict[str, str] = {}
-"""Tables of data written by hand, which are looked up and not read: file to reason."""
+"""Files exempt from the line limit, such as handwritten data tables, each with the reason."""
 
 
 def uses_of_chance(module: ast.Module) -> list[tuple[int, str]]:
-    """Return each use of a clock or random source of the process: line and name."""
+    """Return the line and name of each use of the system clock or a global random source."""
     aliases = {}
     found = []
     for node in ast.walk(module):
@@ -95,7 +95,7 @@ def _banned(module: str, attribute: str) -> bool:
 
 
 def imported_rooms(module: ast.Module, package: str) -> list[tuple[int, str]]:
-    """Return each room of redislab that a file of `package` imports: line and room."""
+    """Return the line and name of each redislab subpackage that a file in `package` imports."""
     found = []
     for node in ast.walk(module):
         names = []
@@ -210,7 +210,7 @@ ASSERTING_CALLS = re.compile(
 
 
 def asserts_something(function: ast.AST) -> bool:
-    """Whether a test function can fail by more than an exception nobody expected."""
+    """Return whether a test function has an assert statement or calls an asserting helper."""
     for node in ast.walk(function):
         if isinstance(node, ast.Assert):
             return True

@@ -1,4 +1,4 @@
-"""Long tests take turns: a few commits in a row run all of them, and no run runs none or all."""
+"""Tests of the rotation of slow tests: consecutive commits together run each test once."""
 
 import os
 from types import SimpleNamespace
@@ -12,7 +12,7 @@ from tests.turns import Turns, number_of_commit
 
 
 def items(function, count, every):
-    """Return what pytest would collect of a function with so many parameters."""
+    """Return fake pytest items for a function with `count` parameter sets."""
     mark = pytest.mark.turns(every).mark if every else None
     return [
         SimpleNamespace(nodeid=f"{function}[{n}]", get_closest_marker=lambda _: mark)

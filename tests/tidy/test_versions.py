@@ -1,7 +1,7 @@
-"""One set of versions: pyproject.toml, environment.yml and constraints.txt say the same.
+"""The versions in pyproject.toml, environment.yml and constraints.txt agree.
 
-What the package itself needs is a range in pyproject.toml, so that it can be installed beside other
-projects. The one version of it that the project uses stands in the other two.
+The package's own dependencies are ranges in pyproject.toml, so that it can be installed alongside
+other projects. The other two files pin the exact versions that the project uses.
 """
 
 import re
@@ -32,7 +32,7 @@ def constraints():
 
 
 def needed():
-    """Return what the package needs without extras, by name."""
+    """Return the version ranges of the package's required dependencies, by name."""
     found = [Requirement(line) for line in project()["dependencies"]]
     return {each.name.lower(): each.specifier for each in found}
 

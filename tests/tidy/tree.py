@@ -1,4 +1,4 @@
-"""Where the rules of the house look: the project's own files, parsed once."""
+"""Helpers that list and parse the project's source files, for the convention tests."""
 
 import ast
 import os
@@ -10,7 +10,7 @@ SKIPPED = {".git", ".venv", "_build", "node_modules", "__pycache__", ".ipynb_che
 
 
 def files(*suffixes: str, under: str = ".") -> list[Path]:
-    """Return the project's files with one of these endings, below a folder, in a fixed order."""
+    """Return the project's files with one of these suffixes under a folder, in a fixed order."""
     found = []
     for top, folders, names in os.walk(ROOT / under):
         folders[:] = sorted(name for name in folders if name not in SKIPPED)
@@ -25,5 +25,5 @@ def tree(path: Path) -> ast.Module:
 
 
 def name(path: Path) -> str:
-    """Return a path as the project writes it, from its root with slashes."""
+    """Return a path relative to the project's root, with forward slashes."""
     return path.relative_to(ROOT).as_posix()

@@ -1,8 +1,8 @@
-"""`make servers`: labs and lessons with each of the servers that readers have, and a table of it.
+"""`make servers`: test the labs and lessons with each Redis and Valkey version; print a table.
 
     python -m tests.versions [--jobs 4] [redis-6.2 valkey-9.1 ...]
 
-Servers that are not there are installed first, into `_build/servers`.
+Missing servers are installed first, into `_build/servers`.
 """
 
 import argparse
@@ -24,7 +24,7 @@ say = partial(print, flush=True)
 
 
 def labs(name: str) -> str:
-    """Run the tests of labs with a server; return pytest's last line."""
+    """Run the lab tests with one server version, and return pytest's summary line."""
     tests = [sys.executable, "-m", "pytest", "-q", "tests/versions"]
     done = subprocess.run(
         tests,
@@ -40,7 +40,7 @@ def labs(name: str) -> str:
 
 
 def book(jobs: int) -> tuple[str, list[str]]:
-    """Run every lesson with the chosen server; return how many went well, and the errors."""
+    """Run every lesson with the selected server; return the pass count as text, and the errors."""
     wanted = [(lesson, "redis") for lesson in lessons(ROOT) if "redis" in lesson.worlds]
     runs = Crew(ROOT, jobs, Terminal(), quick=True).run(wanted)
     errors = [run.error for run in runs if run.error]
@@ -48,7 +48,7 @@ def book(jobs: int) -> tuple[str, list[str]]:
 
 
 def main(arguments: Sequence[str] | None = None) -> int:
-    """Try the servers one after the other; return the exit code."""
+    """Test each server version in turn, and return the exit code."""
     parser = argparse.ArgumentParser(prog="python -m tests.versions", description=__doc__)
     parser.add_argument("names", nargs="*", metavar="server", help=f"of {', '.join(NAMES)}")
     parser.add_argument("--jobs", type=int, default=4, help="notebooks that run at a time")

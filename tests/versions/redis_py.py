@@ -23,7 +23,7 @@ class UnavailableError(Exception):
 
 
 def requirement(end):
-    """Return what pip is asked for to get one end of the declared range."""
+    """Return the pip requirement for one end of the declared range: "oldest" or "newest"."""
     project = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     [declared] = [
         each for each in map(Requirement, project["dependencies"]) if each.name == "redis"

@@ -1,7 +1,7 @@
-"""One cluster of later servers and ours: each takes the other's place, and slots move both ways.
+"""Mixed clusters of newer servers and our nodes: failover and slot migration work both ways.
 
-Messages of Redis 8 and Valkey 9 carry more than those of 7.0 behind their gossip, and later servers
-tell shards apart by names that ours does not have.
+Cluster bus messages from Redis 8 and Valkey 9 carry more extensions after the gossip section than
+those of 7.0, and newer servers identify shards by IDs that our nodes do not have.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ pytestmark = [pytest.mark.redis, pytest.mark.slow, pytest.mark.timeout(600)]
 
 @pytest.fixture(params=NAMES)
 def server(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> str:
-    """The server that stands beside ours."""
+    """Select the real server version that joins our nodes, and return its name."""
     if request.param == "redis-6.2":
         pytest.skip("a replica on Redis 6.2 cannot read the RDB format of 7.0, which ours sends")
     path = program(request.param)
@@ -35,14 +35,14 @@ def server(request: pytest.FixtureRequest, monkeypatch: pytest.MonkeyPatch) -> s
 
 @pytest.mark.turns(6)
 def test_later_servers_and_ours_replace_each_other(server: str) -> None:
-    # Masters: later, ours, later; each has a replica of the other kind.
+    # The masters are real, ours, real; each has a replica of the other kind.
     later = [0, 2, 4]
     with ClusterLab(node_timeout_ms=3000, world="live", real_servers=later, seed=1) as lab:
         client = lab.client(decode_responses=True)
         client.set("greeting", "hello")
         client.set("x", "y")
         slot = key_slot(b"greeting")
-        for _ in range(2):  # one kind gives way to the other, and that to the first again
+        for _ in range(2):  # fail over from one kind of node to the other, and back
             dead = lab.owner("greeting")
             lab.kill(dead)
             lab.wait_until(
@@ -51,7 +51,7 @@ def test_later_servers_and_ours_replace_each_other(server: str) -> None:
             assert client.get("greeting") == "hello"
             lab.restart(dead)
             lab.wait_until(lambda now: now.settled, 120)
-        for place in (0, 1):  # what is published at one kind of node is heard at the other
+        for place in (0, 1):  # a message published on one kind of node reaches the other
             here, elsewhere = (list(lab.nodes.values())[each] for each in (place, 1 - place))
             heard = lab.client(elsewhere).pubsub(ignore_subscribe_messages=True)
             heard.subscribe("news")

@@ -13,7 +13,7 @@ from tests.versions import redis_py
 README = (ROOT / "README.md").read_text(encoding="utf-8")
 EXAMPLES = re.findall(r"(?ms)^```python\n(.*?)^```", README)
 
-# What has differed between releases of redis-py, beyond the README's examples.
+# Behavior that has differed between redis-py releases, beyond the README's examples.
 PROGRAMS = {
     "missing keys through Sentinel": """
 from redislab import SentinelLab
@@ -83,7 +83,7 @@ with ClusterLab(node_timeout_ms=1000) as lab:
 
 @pytest.fixture(scope="module", params=redis_py.ENDS)
 def python(request):
-    """A function that runs code with one end of the range, and with warnings as errors."""
+    """Return a function that runs code with the oldest or newest redis-py and `-W error`."""
     try:
         folder = redis_py.install(request.param)
     except redis_py.UnavailableError as problem:

@@ -1,4 +1,4 @@
-"""What labs do with the servers of today: the oldest and the newest; with `make servers`, all."""
+"""Test labs with other real server versions: the oldest and newest, or all with `make servers`."""
 
 import os
 from random import Random
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.redis
 
 @pytest.fixture(params=NAMES)
 def server(request, monkeypatch):
-    """The real server that labs run."""
+    """Select the real server version that labs run, and return its description."""
     path = program(request.param)
     if path is None:
         pytest.skip(f"{request.param} is not installed (`make servers` installs it, on Linux)")
@@ -35,7 +35,7 @@ def test_a_failover_is_told_and_its_losses_are_explained(server):
     with SentinelLab(world="redis", down_after_ms=2000, failover_timeout_ms=6000) as lab:
         assert str(lab.server) == str(server) in repr(lab)
         old = lab.master
-        # A client that is left with the old master writes there until that hears of the new one.
+        # A client partitioned with the old master keeps writing to it until the master is demoted.
         writer = lab.writer(rate=20)
         lab.wait_until(lambda _: writer.acknowledged, timeout=20)
         lab.partition([old, "client"])
@@ -57,7 +57,7 @@ def test_an_outage_is_repaired_from_the_backlog(server):
     config = {"repl-timeout": "2", "repl-ping-replica-period": "1", "repl-backlog-size": "1mb"}
     with ReplicationLab("redis", replicas=1, config=config) as lab:
         over = outage(lab, 4, 20_000)
-        # A full copy counts as well.
+        # A full resync also counts toward the bytes sent.
         master, replica = lab.master, lab.replicas[0]
         lab.client().set("large", Random(1).randbytes(300_000))
         before = sent_to_replicas(lab.wait_until(lambda now: now.in_sync, timeout=20), master)
@@ -78,12 +78,13 @@ def test_its_files_are_read_and_loading_is_waited_for(server, monkeypatch):
             client.incr("writes")
         client.bgrewriteaof()
         while client.info("persistence")["aof_rewrite_in_progress"]:
-            lab.files()  # some of which go this moment
+            lab.files()  # the rewrite may delete some of them meanwhile
         client.incr("writes")
-        # It may be written a moment later, for the new file is still being synced.
+        # The write may land a moment later, because the new file is still being fsynced.
         lab.wait_until(lambda _: counted(lab.files()) == 4, timeout=20)
-        # Loading takes a millisecond for each key. Since 7.0 the server can be told to look at its
-        # clients so often meanwhile; then it is waited for longer than for one that is silent.
+        # Loading takes a millisecond per key. Since 7.0, the server can be configured to answer
+        # clients frequently while it loads; the lab then waits past its timeout for a silent
+        # server.
         client.config_set("key-load-delay", 1000)
         if server.version >= (7, 0):
             client.config_set("loading-process-events-interval-bytes", 1024)

@@ -1,4 +1,4 @@
-"""A copy of the built site behind the real nginx, in a subfolder."""
+"""Serve a copy of the built site from a subfolder with a real nginx."""
 
 import json
 import os
@@ -75,7 +75,7 @@ class Nginx:
             self._process = None
 
     def age(self):
-        """Date all files back a year, so that browsers take them to be fresh for weeks."""
+        """Backdate all files by a year, so that browsers consider them fresh for weeks."""
         then = time.time() - YEAR
         for path in self.folder.rglob("*"):
             os.utime(path, (then, then))
@@ -94,12 +94,12 @@ class Nginx:
         return json.loads((self.folder / manifest.NAME).read_text(encoding="utf-8"))
 
     def edit(self, name, change):
-        """Replace a text file's content with what `change` makes of it."""
+        """Replace a text file's content with the result of calling `change` on it."""
         path = self.folder / name
         path.write_text(change(path.read_text(encoding="utf-8")), encoding="utf-8")
 
     def publish(self):
-        """Write the manifest of the changed site, as the build does last."""
+        """Regenerate the manifest of the changed site, as the build's last step does."""
         (self.folder / manifest.NAME).write_bytes(manifest.manifest(self.folder))
 
     def _stock_types(self):

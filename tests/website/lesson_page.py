@@ -1,4 +1,4 @@
-"""Drive the cells of a lesson's page with nothing but standard WebDriver, so any browser works."""
+"""Page object for a lesson's cells. It uses only standard WebDriver, so any browser works."""
 
 from selenium.webdriver.support.ui import WebDriverWait
 

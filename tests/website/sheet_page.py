@@ -1,4 +1,4 @@
-"""Drive the page for exercise sheets as a student does."""
+"""Page object for the exercise sheet page, which drives it as a student would."""
 
 import json
 
@@ -25,7 +25,7 @@ document.querySelector('article h1')
 
 
 class SheetPage(Visitor):
-    """The page in a browser that saves downloads in a folder."""
+    """The exercise sheet page, in a browser that saves downloads to a folder."""
 
     def __init__(self, browser, address, downloads):
         # Not `Visitor.__init__`, whose scripts would stay in the shared browser.
@@ -40,7 +40,7 @@ class SheetPage(Visitor):
         self._wait_for_page()
 
     def clear(self):
-        """Close the open sheet, and forget the saved ones."""
+        """Close the open sheet, and delete the saved ones."""
         self.run("findButton('Close')?.click(); localStorage.clear()")
 
     def find(self, selector, within=None):
@@ -51,7 +51,7 @@ class SheetPage(Visitor):
         return self.run("return document.querySelectorAll(arguments[0]).length", selector)
 
     def choose(self, path):
-        """Pick a file, whatever comes of it."""
+        """Select a file in the file input, without waiting for the result."""
         self.find("#sheet-page input[type=file]").send_keys(str(path))
 
     def drop(self, path):
@@ -86,7 +86,7 @@ class SheetPage(Visitor):
         return "".join(self.run(f"return {parts}.map((one) => one.textContent)", cell))
 
     def answer(self, question, code):
-        """Answer a question, and return what its check says."""
+        """Answer a question, and return the output of its check."""
         cell = self.answer_cell(question)
         self.write(cell, code)
         output = self.execute(cell)

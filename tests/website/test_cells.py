@@ -1,4 +1,4 @@
-"""Running, editing, stopping and resetting the cells of a lesson's page."""
+"""Browser tests of running, editing, stopping and resetting the cells of a lesson's page."""
 
 import json
 from pathlib import Path
@@ -12,7 +12,7 @@ from tests.website.lesson_page import LessonPage
 pytestmark = pytest.mark.timeout(300)
 
 LESSON = "notebooks/04-cluster/slots-and-redirection"
-ASKS = "GET city"  # the cell in which each node is asked for a key
+ASKS = "GET city"  # identifies the cell that sends a GET to each node
 RELEASED_STORAGE = Path(__file__).with_name("storage-c9c7d44.json")
 
 
@@ -41,11 +41,11 @@ def test_an_edited_cell_runs_after_those_above_it_and_survives_a_reload(page, re
     assert "redis-3 is the  3 rd" in ran["text"]
     assert not ran["stale"]
 
-    # Names are completed from what is there.
+    # Completion uses the variables that are currently defined.
     ActionChains(page.browser).send_keys("\nlab.parti", Keys.TAB).perform()
     names = "document.querySelector('.cm-tooltip-autocomplete')?.textContent"
     page.wait(f"return {names}?.includes('partition')")
-    # The editor takes no Enter in the moment in which the list comes; a mouse it does.
+    # The editor ignores Enter right after the list appears, but it accepts a click.
     page.browser.find_element("css selector", ".cm-tooltip-autocomplete li").click()
     page.wait("return document.querySelector('.cm-content').textContent.includes('partition')")
     ActionChains(page.browser).send_keys("('nobody')").perform()
@@ -138,7 +138,7 @@ def test_endless_output_is_capped_and_can_be_stopped(page):
     assert page.run("return cells[arguments[0]].offsetHeight", cell) < 1000
     page.press(cell, "Stop")
     assert page.finish(cell)["error"] == "You stopped this cell."
-    # The live view has ended with Python, so its recording is back.
+    # The live view stopped with the Python worker, so its recording is shown again.
     assert count(page, viewing, ".lab-living") == 0
     assert count(page, viewing, ".rl-stage") == 1
 
@@ -172,8 +172,8 @@ def test_a_cell_that_runs_again_leaves_no_view_behind(page, reader):
     cell = page.first_answer()
     page.edit(cell, VIEW)
     page.run_cell(cell)
-    others = int(page.cells()[cell]["text"].split()[3])  # of the cells that the answer needs
-    # The view of the run before is closed once the next one has succeeded.
+    others = int(page.cells()[cell]["text"].split()[3])  # views of the answer's dependencies
+    # The previous run's view is closed once the next run has succeeded.
     for run in (2, 3):
         assert page.run_cell(cell)["text"].startswith(f"run {run} finds {others + 1}")
         assert count(page, cell, ".lab-living .rl-stage svg")

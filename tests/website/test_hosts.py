@@ -17,7 +17,7 @@ CLUSTER_LESSON = "notebooks/04-cluster/slots-and-redirection.html"
 
 
 def start_taken(nginx, labs):
-    """Return which of the files that only one of the two starts needs were downloaded."""
+    """Return which startup files were downloaded: the memory snapshot or the minimal library."""
     downloads = nginx.downloads()
     names = ("memory", "first-library")
     return [name for name in names if f"alive/{labs['files'][name]}" in downloads]
@@ -50,7 +50,7 @@ def test_a_slow_connection_runs_the_welcome_lab_another_kind_of_lab_and_a_cell(
     visitor.take_over()
     loaded = sum(labs["sizes"].get(path.removeprefix("alive/"), 0) for path in {*nginx.downloads()})
     assert abs(int(re.search(r"Loads (\d+) MB", offer)[1]) - loaded / 1e6) < 0.7
-    # On a fresh page, so that the cell does not profit from what the lab has loaded.
+    # Use a fresh page, so that the cell does not benefit from what the lab has loaded.
     visitor.go(CLUSTER_LESSON)
     visitor.run_cell(visitor.cell_with(".output.stream"))
     assert start_taken(nginx, labs) == ["first-library"]

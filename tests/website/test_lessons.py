@@ -24,8 +24,8 @@ from tests.website.lesson_page import LessonPage
 LESSONS = lessons(ROOT)
 NEEDS_MACHINE = "needs-machine"
 
-# A page replaces a recording's data with its drawing, so they are collected as they arrive. So are
-# the progress texts, and which cells got new output.
+# A page replaces each recording's data with its drawing, so collect the recordings as they are
+# drawn. Also collect the progress texts, and remember which outputs were there before the run.
 OBSERVE = """
 window.progress = new Set();
 new MutationObserver((changes) => {
@@ -136,7 +136,7 @@ def outputs_of(cell):
 
 
 def comparable(outputs):
-    """Join adjacent text. Of a view only questions and verdicts are text; the rest is a picture."""
+    """Normalize outputs: join adjacent text, and ignore views except questions and verdicts."""
     found = []
     for kind, content in outputs:
         if kind == "recording":

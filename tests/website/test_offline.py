@@ -1,4 +1,4 @@
-"""Keeping the book: all of it works once the server is gone, or the page says what is missing."""
+"""Offline use: the saved book works without the server, or the page reports what is missing."""
 
 import json
 

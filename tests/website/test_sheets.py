@@ -1,4 +1,4 @@
-"""A student needs nothing but a browser: open a sheet, answer, check, and download it.
+"""Browser tests of exercise sheets: open a sheet, answer it, check it, and download it.
 
 The tests share one page, because starting Python is most of their cost.
 """

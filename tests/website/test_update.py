@@ -33,7 +33,7 @@ return (async () => {
   });
 })();
 """
-"""What "Keep the book" did on the pages that came with that worker."""
+"""The script that "Keep the book" ran on the pages that shipped with that worker."""
 
 
 def update(nginx):
@@ -79,7 +79,7 @@ def test_navigation_shows_new_pages_and_scripts(nginx, new_browser, labs, host):
     if host == SECURE_HOST:
         visitor.wait_for_service_worker()
     read_two_pages(visitor)
-    assert nginx.downloads().count(OTHER_PAGE) == 1  # the HTTP cache is at work
+    assert nginx.downloads().count(OTHER_PAGE) == 1  # the second visit came from the HTTP cache
     update(nginx)
     check_new_edition(visitor)
 
@@ -128,7 +128,7 @@ def test_with_data_saver_an_update_waits_for_the_reader(nginx, new_browser, labs
     visitor.press("Keep the book up to date")
     visitor.wait_for_text(COMPLETE, ".lab-keep")
 
-    # A connection that hangs counts as none: this port accepts and never answers.
+    # A hanging connection counts as offline: this port accepts connections but never responds.
     disconnect(visitor, nginx)
     with socket.create_server(("127.0.0.1", nginx.port)):
         visitor.go(OTHER_PAGE)

@@ -1,4 +1,4 @@
-"""A first-time visitor, who has a browser of their own and finds buttons by their labels."""
+"""Page object for a first-time visitor with a fresh browser; it finds buttons by their labels."""
 
 import json
 
@@ -17,7 +17,7 @@ window.findButton = (label, within) => [...(within ?? document).querySelectorAll
 
 
 class Visitor(Reader):
-    """Unlike a `Reader`, keeps the browser's storage from page to page."""
+    """A `Reader` that keeps the browser's storage from page to page."""
 
     def __init__(self, browser, address, **connection):
         super().__init__(browser, address)
@@ -54,7 +54,7 @@ class Visitor(Reader):
         )
 
     def button(self, label, within=None):
-        """Wait for an enabled button whose label starts with these words."""
+        """Wait for an enabled button whose label starts with `label`, and return it."""
         return until(
             lambda: self.run("return findButton(...arguments)", label, within),
             lambda: f"there is no button {label!r}; the page says {self._statuses()}",
@@ -74,12 +74,12 @@ class Visitor(Reader):
         self.wait_for_text(COMPLETE, ".lab-keep")
 
     def kill_the_master(self):
-        """Do what the first page asks for, and wait until the lab has reacted."""
+        """Click "Kill the master" on the first page, and wait until the lab shows the result."""
         self.take_over("Kill the master")
         self.wait_for_text("redis-1 is killed", ".lab-living .rl-stage")
 
     def take_over(self, label="Take over"):
-        """Start the page's first lab."""
+        """Resume the page's first recording as a live lab."""
         self.press(label)
         # The button is disabled until the lab has started or failed.
         self.wait("return !document.querySelector('.lab-alive button:disabled')", LAB_SECONDS)

@@ -1,16 +1,16 @@
-"""Writes down what a lesson's kernel, and each Python program that it starts, reads and runs.
+"""Log the files, modules and programs that a lesson's kernel and its Python subprocesses use.
 
-The build puts this folder on the PYTHONPATH of the kernel. Python imports `sitecustomize` when it
-starts, so this file watches before the kernel imports, opens or starts anything. Every process
-writes a file of its own into the folder that LESSON_NOTES names, at once, because it may be killed.
-A line is a word and a value:
+The build puts this folder on the kernel's PYTHONPATH. Python imports `sitecustomize` at startup, so
+the hooks are installed before the kernel imports, opens or starts anything. Each process writes its
+own log into the folder that LESSON_NOTES names, unbuffered because the process may be killed. Each
+line has a keyword and a value:
 
-    read       a file of the project, LESSON_ROOT, that was opened for reading
-    wrote      a file of the project that was opened for writing
-    import     a module that was looked for, by its first name, whether it was there or not
-    program    a program that was started, or looked for on the PATH
+    read       a file under LESSON_ROOT (the project) that was opened for reading
+    wrote      a project file that was opened for writing
+    import     a top-level module that was looked up, whether it was found or not
+    program    a program that was started, or looked up on the PATH
 
-`book/tools/depends.py` reads them.
+`book/tools/dependencies.py` reads the logs.
 """
 
 import os
@@ -25,7 +25,7 @@ HERE = str(Path(__file__).resolve().parent)
 
 
 def watch(folder: str, root: str) -> None:
-    """Begin to write down what this process reads and runs."""
+    """Start logging the files, modules and programs that this process uses."""
     notes = os.open(
         f"{folder}/{os.getpid()}-{os.urandom(4).hex()}",
         os.O_WRONLY | os.O_CREAT | os.O_APPEND | getattr(os, "O_CLOEXEC", 0),
@@ -47,7 +47,7 @@ def watch(folder: str, root: str) -> None:
     def hear(event: str, arguments: tuple[Any, ...]) -> None:
         if event == "open":
             path, mode, flags = arguments
-            # Without a mode it is `os.open`, which may mean a name in any folder (`dir_fd`).
+            # No mode means `os.open`, whose relative paths may refer to any folder (`dir_fd`).
             if not isinstance(path, int) and (mode or os.path.isabs(path)):  # noqa: PTH117
                 writes = flags & (os.O_WRONLY | os.O_RDWR)
                 note_file(path, "wrote" if writes else "read")
@@ -59,7 +59,7 @@ def watch(folder: str, root: str) -> None:
                     note_file(word, "read")
 
     class Finder:
-        """Finds no module, but hears of each that is looked for."""
+        """A meta path finder that logs each top-level import and never finds a module."""
 
         @staticmethod
         def find_spec(name: str, *_: Any) -> ModuleSpec | None:
@@ -80,7 +80,7 @@ def watch(folder: str, root: str) -> None:
 
 
 def import_the_one_behind() -> None:
-    """Import the `sitecustomize` of this machine, which this one stands before."""
+    """Import the system's own `sitecustomize`, which this module shadows."""
     sys.path[:] = [folder for folder in sys.path if folder != HERE]
     spec = PathFinder.find_spec("sitecustomize", sys.path)
     if spec and spec.loader:

@@ -1,13 +1,13 @@
-"""Makes Python on Linux look to this project's code as it does on Windows.
+"""Emulate Windows for this project's code, while running on Linux.
 
-Python runs this file at its start when its folder is on PYTHONPATH (`test_windows.py` sees to it),
-and so do the processes that such a one starts. The standard library and other people's packages run
-on Windows by themselves and keep what they need, so what is missing there is hidden from the
-modules of this project only, by who asks. What Windows has and does otherwise is refused where it
-would fail there: to rename an open file, to select a pipe, to treat a socket as a file.
+Python imports this file at startup when its folder is on PYTHONPATH (`test_windows.py` sets that),
+and so do child processes. The standard library and third-party packages support Windows themselves
+and need the real Linux APIs here, so features that Windows lacks are hidden only when the caller is
+a project module. Operations that would fail on Windows raise errors: renaming an open file,
+selecting on a pipe, and treating a socket as a file.
 """
 
-# The calls that it stands in for, under their names.
+# This module wraps the `os` functions, so it calls them instead of their pathlib equivalents.
 # ruff: noqa: PTH112, PTH115, PTH208
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from types import ModuleType
 
 OURS = ("redislab", "book", "__main__")
 NO_MODULES = {"fcntl", "grp", "posix", "pty", "pwd", "resource", "syslog", "termios", "tty"}
-TEXT_TO_BYTES = 1 << 30  # O_BINARY, without which \n is written as \r\n there
+TEXT_TO_BYTES = 1 << 30  # without O_BINARY, Windows writes \n as \r\n
 
 HIDDEN = {
     os: """
@@ -50,11 +50,11 @@ HIDDEN = {
 }
 SIGNALS = {signal.SIGINT, signal.SIGTERM, signal.SIGABRT, signal.SIGFPE, signal.SIGILL}
 frame_of = sys._getframe
-BREAK = signal.SIGQUIT  # plays the Ctrl-Break that Windows has
+BREAK = signal.SIGQUIT  # stands in for Ctrl-Break on Windows
 
 
 def is_ours(depth: int = 2) -> bool:
-    """Whether the code that calls the caller is the project's."""
+    """Return whether the caller's caller is project code."""
     try:
         name = frame_of(depth).f_globals.get("__name__", "")
     except ValueError:  # the interpreter itself
@@ -68,7 +68,7 @@ def is_socket(descriptor: object) -> bool:
 
 
 def is_open(path: object) -> bool:
-    """Whether this process has a file open, so that Windows lets nobody move or remove it."""
+    """Return whether this process has a file open, which on Windows blocks moves and deletes."""
     if isinstance(path, int):
         return False
     wanted = os.path.realpath(os.fsdecode(path))
@@ -82,7 +82,7 @@ def is_open(path: object) -> bool:
 
 
 def unmoved(call, files):
-    """A call that fails for files that are open; `files` of its arguments are such."""
+    """Wrap a function so that it fails if one of its first `path_count` arguments is open."""
 
     def changed(*arguments, **options):
         for path in arguments[:files]:
@@ -123,7 +123,7 @@ def handle_signal(number, handler):
 
 
 class Selector(selectors.SelectSelector):
-    """The only one that there is."""
+    """The only selector on Windows, which accepts only sockets."""
 
     def register(self, fileobj, events, data=None):
         if is_ours() and not is_socket(fileobj):
@@ -154,7 +154,7 @@ CHANGED = {
 
 
 class Module(ModuleType):
-    """A module that looks otherwise to the project's code."""
+    """A module type that hides or replaces attributes when project code accesses them."""
 
     def __getattribute__(self, name):
         if is_ours():
@@ -184,7 +184,7 @@ def import_module(name, globals=None, locals=None, fromlist=(), level=0):  # noq
 builtins.__import__ = import_module
 sys.modules["uvloop"] = None
 
-# -- event loops: what AbstractEventLoop says where a system has nothing better -------------------
+# -- event loops: unsupported methods raise NotImplementedError, as in AbstractEventLoop ---------
 
 
 def not_there(self, *_arguments, **_options):
@@ -210,7 +210,7 @@ asyncio.SelectorEventLoop.create_unix_connection = create_unix
 
 
 class ProactorEventLoop(asyncio.SelectorEventLoop):
-    """The usual one, which waits for no sockets but its own."""
+    """A stand-in for the default event loop on Windows, which does not support `add_reader`."""
 
     def add_reader(self, descriptor, callback, *arguments):
         if is_ours():
