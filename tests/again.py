@@ -33,8 +33,8 @@ PASSED = "passed"
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     group = parser.getgroup("again")
-    group.addoption("--again", action="store_true", help="run what failed once more, alone")
-    group.addoption("--tell-outcomes", metavar="FILE", help="write each test's outcome there")
+    group.addoption("--again", action="store_true", help="rerun failed tests serially")
+    group.addoption("--tell-outcomes", metavar="FILE", help="write test outcomes to FILE")
 
 
 def pytest_configure(config: pytest.Config) -> None:
@@ -60,7 +60,7 @@ class Teller:
 
     def pytest_runtest_logstart(self, nodeid: str) -> None:
         self.outcome = (PASSED, "")
-        self.tell(nodeid, "failed", "it took its process along")
+        self.tell(nodeid, "failed", "the test process crashed")
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         if not report.passed and self.outcome[0] == PASSED:
@@ -112,11 +112,11 @@ class Again:
         files = {name.partition("::")[0] for name in failed}
         if len(files) > FILES_MAX:
             self.given_up = (
-                f"Tests of {len(files)} files failed. That is no chance: none ran again."
+                f"Tests failed in {len(files)} files, too many to be flaky. None were rerun."
             )
             return
         terminal.write_line("")
-        terminal.write_line(f"Running {len(failed)} that failed once more, alone")
+        terminal.write_line(f"Rerunning {len(failed)} failed test(s) alone")
         self.second = run_alone(list(failed), self.config)
         for name, (outcome, _) in self.second.items():
             if outcome == PASSED:
@@ -147,15 +147,15 @@ class Again:
         first = self.failures(terminalreporter.stats)
         for report in terminalreporter.stats.get("rerun", []):
             first.setdefault(plain(report.nodeid), []).append(report)
-            terminalreporter.write_sep("_", f"{plain(report.nodeid)}, beside others")
+            terminalreporter.write_sep("_", f"{plain(report.nodeid)}, first run")
             write(report.longreprtext)
             for title, text in report.sections:
                 write(f"-- {title}\n{text.rstrip()}")
-        terminalreporter.write_sep("=", "failed beside others, then ran alone")
+        terminalreporter.write_sep("=", "failed tests that were rerun alone")
         for name, (outcome, why) in self.second.items():
             write(name)
-            write(f"    beside others: failed ({reason(first[name][0])})")
-            write(f"    alone:         {outcome}" + (f" ({why})" if why else ""))
+            write(f"    first run: failed ({reason(first[name][0])})")
+            write(f"    rerun:     {outcome}" + (f" ({why})" if why else ""))
 
 
 def forgive(stats: dict[str, list[pytest.TestReport]], failed: list[pytest.TestReport]) -> None:
@@ -173,7 +173,7 @@ def forgive(stats: dict[str, list[pytest.TestReport]], failed: list[pytest.TestR
 
 def no_outcome(name: str) -> pytest.TestReport:
     where = name.partition("::")[0]
-    words = "no outcome: the process that had to run it was gone"
+    words = "no outcome: the worker process died"
     return pytest.TestReport(name, (where, None, name), {}, "failed", words, "call")
 
 
@@ -197,7 +197,7 @@ def run_alone(names: list[str], config: pytest.Config) -> dict[str, tuple[str, s
         file = left[0].partition("::")[0]
         together = [name for name in left if name.partition("::")[0] == file]
         told = run_together(together, config, end) if time.monotonic() < end else {}
-        outcomes |= told or dict.fromkeys(together, ("failed", "it did not get to run"))
+        outcomes |= told or dict.fromkeys(together, ("failed", "the test was not rerun"))
     return outcomes
 
 

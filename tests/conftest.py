@@ -24,7 +24,7 @@ from tests.patience import PATIENCE
 BROWSERS = {"browser", "chromium"}
 """Session-scoped browser fixtures. Starting a browser costs as much as loading ten pages."""
 
-pytest_plugins = ["tests.again", "tests.times", "tests.turns"]
+pytest_plugins = ["tests.rerun", "tests.timing", "tests.rotation"]
 
 # Property-based tests draw the same examples on every run, and a slow machine doesn't fail them.
 # `--hypothesis-profile=thorough` draws many new ones instead.

@@ -40,7 +40,7 @@ PATIENCE = float(os.environ.setdefault(VARIABLE, f"{measured():.1f}"))
 
 
 def until(
-    holds: Callable[[], T], what: str | Callable[[], str] = "it never came", seconds: float = 20.0
+    holds: Callable[[], T], what: str | Callable[[], str] = "wait timed out", seconds: float = 20.0
 ) -> T:
     """Poll `condition` until it returns a true value, and return that value.
 

@@ -17,12 +17,12 @@ import psutil
 import pytest
 
 SHOWN = 25
-FOUND = "finding and importing the tests"
-SHARED = "what the session shared, and its end"
+FOUND = "test collection"
+SHARED = "session overhead and teardown"
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    words = "write what each test costs, and print what costs most"
+    words = "write each test's CPU time to FILE, and print the most expensive tests"
     parser.getgroup("times").addoption("--times", metavar="FILE", help=words)
 
 
@@ -96,14 +96,14 @@ class Times:
         for name, (used, _) in ranked:
             files[name.partition("::")[0]] += used
         write = terminalreporter.write_line
-        terminalreporter.write_sep("=", f"{files.total() / 60:.1f} minutes of processor time")
+        terminalreporter.write_sep("=", f"{files.total() / 60:.1f} minutes of CPU time")
         # Browser renderers and the servers of a killed suite are never waited for, so no test is
         # charged for them.
         others = machine_seconds() - self.machine_began - files.total()
-        write(f"{others:8.1f} s  more on this machine: browsers, daemons, and what is not ours")
+        write(f"{others:8.1f} s  other processes: browsers, daemons, and unrelated programs")
         for name, used in files.most_common(SHOWN):
             write(f"{used:8.1f} s  {name}")
         terminalreporter.write_sep("-", "tests")
         for name, (used, wall) in ranked[:SHOWN]:
-            write(f"{used:8.1f} s  {name}  ({wall:.1f} s by the clock)")
-        write(f"All are in {self.file}")
+            write(f"{used:8.1f} s  {name}  ({wall:.1f} s wall clock)")
+        write(f"All timings are in {self.file}")

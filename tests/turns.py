@@ -25,7 +25,7 @@ VARIABLE = "TESTS_TURN"
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
-    words = "of the tests marked with `turns` run those of this commit: its number, or 'commit'"
+    words = "run only the `turns` tests that are due at commit N (a number, or 'commit')"
     parser.getgroup("turns").addoption("--turn", metavar="N", help=words)
 
 
@@ -108,7 +108,7 @@ class Turns:
         if not self.counts:
             return
         write = terminalreporter.write_line
-        terminalreporter.write_sep("=", f"long tests that had their turn with commit {self.turn}")
+        terminalreporter.write_sep("=", f"rotating tests selected for commit {self.turn}")
         for file, (due, marked) in self.counts.items():
             write(f"{due:>4} of {marked:<4} {file}")
-        write(f"These again: make test TURN={self.turn}. All of them: make test-all")
+        write(f"Repeat these: make test TURN={self.turn}. Run all: make test-all")

@@ -26,7 +26,7 @@ def plain(source: str) -> str:
         elif word == "%load_ext redislab":
             lines[number] = f"{indent}pass"
         else:
-            raise SyntaxError(f"line {number + 1}: only Jupyter knows {word.split()[0]}")
+            raise SyntaxError(f"line {number + 1}: {word.split()[0]} works only in Jupyter")
     return "\n".join(lines)
 
 

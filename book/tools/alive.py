@@ -207,7 +207,7 @@ def _node(script: Path, *arguments: object) -> None:
             words, capture_output=True, text=True, check=False, timeout=NODE_SECONDS_MAX
         )
     except subprocess.TimeoutExpired:
-        raise AliveError(f"{script.name} was not done after {NODE_SECONDS_MAX} s") from None
+        raise AliveError(f"{script.name} timed out after {NODE_SECONDS_MAX} s") from None
     if done.returncode:
-        said = (done.stderr.strip() or "it said nothing").splitlines()
+        said = (done.stderr.strip() or "no error output").splitlines()
         raise AliveError(f"{script.name}: {said[-1]:.200}")

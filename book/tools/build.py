@@ -42,11 +42,11 @@ def main(arguments: Sequence[str] | None = None) -> int:
     parser.add_argument(
         "--quick",
         action="store_true",
-        help="for tests: what measures the machine does so for a shorter time, and in company",
+        help="for tests: shorten the lessons' measurements and run them in parallel",
     )
-    parser.add_argument("--jobs", type=int, default=4, help="notebooks that run at a time")
+    parser.add_argument("--jobs", type=int, default=4, help="notebooks to run in parallel")
     parser.add_argument("--serve", action="store_true", help="serve the website, until Ctrl-C")
-    parser.add_argument("--port", type=int, default=8000, help="where to serve it")
+    parser.add_argument("--port", type=int, default=8000, help="the port to serve on")
     options = parser.parse_args(arguments)
     # Treat SIGTERM like Ctrl-C, so that no child process is left behind.
     signal.signal(signal.SIGTERM, signal.default_int_handler)
@@ -65,7 +65,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
             return 1
         except KeyboardInterrupt:
             terminal.say()
-            print("Stopped. What has run is kept for the next time.", file=sys.stderr)
+            print("Stopped. Finished runs are cached for the next build.", file=sys.stderr)
             return 130
         finally:
             tempfile.tempdir = None
@@ -87,18 +87,18 @@ def _build(options: argparse.Namespace, terminal: Terminal) -> int:
     crew = Crew(root, options.jobs, terminal, quick=options.quick, stage=stage)
     runs = crew.run(wanted)
     if not stage:
-        terminal.now("Making the pages")
+        terminal.now("Building the pages")
     problems = site.update(crew.runs)
     site.close()
     # Build the labs last, so that they cannot disturb lessons that measure performance.
-    terminal.now("Making the labs of the pages")
+    terminal.now("Building the browser labs")
     labs_problem = site.add_labs()
     problems = [run.error for run in runs if run.error] + problems
     took = duration(time.monotonic() - started)
     state = "was built without labs" if labs_problem else "is complete"
     terminal.say(f"The website {state} after {took}: {site.html}")
     if problems:
-        terminal.say("\nNot all of it is as it should be:\n")
+        terminal.say("\nThe build had problems:\n")
         print("\n\n".join(problems), file=sys.stderr, flush=True)
     if stage:
         stage.finish()

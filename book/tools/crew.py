@@ -146,9 +146,7 @@ class Crew:
         if run.error and job in self._had_company and not job.again:
             # A busy machine can make labs time out, which is not the lesson's fault.
             self._waiting.append(replace(job, alone=True, again=True))
-            self._terminal.say(
-                f"         {_name(job)}  failed beside others; runs once more, alone"
-            )
+            self._terminal.say(f"         {_name(job)}  failed in a parallel run; retrying alone")
             return
         self.runs[run.name, run.world] = run
         self._news = True
@@ -171,7 +169,7 @@ class Crew:
             names = ", ".join(_name(job) for job in running)
             self._terminal.now(f"  about {roughly(self._seconds_left())} left: {names}")
         elif self._updating:
-            self._terminal.now("  making pages")
+            self._terminal.now("  building pages")
 
     def _seconds_left(self) -> float:
         now = time.monotonic()

@@ -47,7 +47,7 @@ class LessonEngine(Engine):  # type: ignore[misc]
         try:
             client.execute(cwd=str(folder), env=dict(variables))
         except CellTimeoutError:
-            words = f"the cell was not done after {execution_timeout} s"
+            words = f"the cell timed out after {execution_timeout} s"
             _blame(nb_man.nb, "TimeoutError", words)
         except DeadKernelError:
             _blame(nb_man.nb, "DeadKernelError", "the notebook's process ended while the cell ran")

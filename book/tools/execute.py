@@ -33,7 +33,7 @@ FORMAT = 2
 """The version of cached runs. Increase it to invalidate them when notebook execution changes."""
 
 
-NEVER_RUN = "that never ran here"
+NEVER_RUN = "not run before"
 
 
 @dataclass(frozen=True)
@@ -84,15 +84,15 @@ def kept(root: Path, lesson: Lesson, world: str, *, brief: bool = False) -> tupl
     if run is None:
         return None, NEVER_RUN
     if run.error:
-        return None, "that failed the last time"
+        return None, "failed last time"
     if run.code not in {_code(lesson, world, each) for each in ({}, lesson.brief_in(world))}:
-        return None, "with other code than the last time"
+        return None, "with changed code"
     if run.brief and not brief:
-        return None, "that measured only briefly the last time"
+        return None, "with only a shortened run"
     changes = run.needs.changes(root)
     if changes:
         others = f" and {len(changes) - 1} more" if len(changes) > 1 else ""
-        return None, f"that used {changes[0]}{others}, changed since"
+        return None, f"affected by changes to {changes[0]}{others}"
     return run, ""
 
 

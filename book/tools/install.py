@@ -74,7 +74,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
         outcome = (
             "Installed it as pure Python"
             if requirement == YAML
-            else f"Going on without it, so {optional[requirement]}"
+            else f"Continuing without it, so {optional[requirement]}"
         )
         print(f"{name} has no wheel for Python {platform.python_version()} here. {outcome}.")
     return 0

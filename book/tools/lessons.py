@@ -94,7 +94,7 @@ def lessons(root: Path) -> list[Lesson]:
         if notebook.exists():
             found.append(read_lesson(root, page))
         elif not (root / f"{page}.md").exists() and page not in GENERATED:
-            raise LessonError(f"_toc.yml lists {page}, and there is neither .md nor .ipynb of it")
+            raise LessonError(f"_toc.yml lists {page}, which has no .md or .ipynb file")
     return found
 
 
@@ -143,7 +143,7 @@ def parameters(notebook: Any, name: str) -> dict[str, Any]:
     """
     cells = [cell for cell in notebook.cells if "parameters" in cell.metadata.get("tags", [])]
     if len(cells) != 1:
-        raise LessonError(f"{name}.ipynb: {len(cells)} cells are tagged parameters, one must be")
+        raise LessonError(f"{name}.ipynb: {len(cells)} cells are tagged parameters, expected 1")
     values = {}
     for statement in ast.parse(cells[0].source).body:
         match statement:
@@ -183,4 +183,4 @@ def _title(notebook: Any, name: str) -> str:
             for line in cell.source.splitlines():
                 if line.startswith("# "):
                     return str(line[2:].strip())
-    raise LessonError(f"{name}.ipynb: no title, that is, no line '# ...' in a markdown cell")
+    raise LessonError(f"{name}.ipynb: no title (a '# ...' line in a Markdown cell)")

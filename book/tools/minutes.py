@@ -133,11 +133,11 @@ def correct(lesson: Lesson, minutes: int) -> None:
 def main(arguments: Sequence[str] | None = None) -> None:
     """Print the table, and with `--write` update the lessons."""
     parser = argparse.ArgumentParser(
-        prog="python -m book.tools.minutes", description="How long a reader takes for each lesson."
+        prog="python -m book.tools.minutes", description="Estimate each lesson's reading time."
     )
-    parser.add_argument("--write", action="store_true", help="correct what the lessons say")
+    parser.add_argument("--write", action="store_true", help="update the times in the lessons")
     write = parser.parse_args(arguments).write
-    print("said  minutes  words  choices  numbers  outputs  lesson")
+    print("page  minutes  words  choices  numbers  outputs  lesson")
     for lesson in lessons(Path(__file__).parents[2]):
         notebook = nbformat.read(lesson.path, as_version=4)  # type: ignore[no-untyped-call]
         one = reading_of(notebook)

@@ -38,9 +38,9 @@ def moved_pages(root: Path) -> dict[str, str]:
     for old, new in listed.items():
         page, hash_, section = new.partition("#")
         if old in known:
-            raise LessonError(f"book/moved.yml says that {old} has moved, and _toc.yml lists it")
+            raise LessonError(f"book/moved.yml says that {old} has moved, but _toc.yml lists it")
         if page not in known:
-            raise LessonError(f"book/moved.yml leads to {page}, which _toc.yml does not list")
+            raise LessonError(f"book/moved.yml redirects to {page}, which _toc.yml does not list")
         way = os.path.relpath(f"{page}.html", Path(old).parent).replace(os.sep, "/")
         found[f"{old}.html"] = _PAGE.format(
             page=way, section=hash_ + section, address=way + hash_ + section

@@ -86,7 +86,7 @@ def prepare_lessons(root: Path, report: Callable[[str], None] = print) -> None:
     """Install the npm packages of every lesson's program, and report those that fail."""
     for folder in programs(root):
         if problem := install(folder):
-            report(f"What {folder.relative_to(root)} needs is missing: {problem}")
+            report(f"Cannot install the packages of {folder.relative_to(root)}: {problem}")
 
 
 def programs(root: Path) -> Iterator[Path]:
@@ -112,7 +112,7 @@ def install(folder: Path) -> str:
             timeout=INSTALL_SECONDS_MAX,
         )
     except subprocess.TimeoutExpired:
-        return f"npm was not done after {INSTALL_SECONDS_MAX} s"
+        return f"npm timed out after {INSTALL_SECONDS_MAX} s"
     return " ".join(done.stderr.split())[:300] if done.returncode else ""
 
 

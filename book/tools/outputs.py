@@ -134,7 +134,7 @@ def chart_html(figure: dict[str, Any], where: str = "chart") -> str:
     layout = figure.get("layout", {})
     alt = _alt_text(layout)
     if not alt:
-        raise OutputError(f"{where}: a chart needs a title, or words in layout.meta['alt']")
+        raise OutputError(f"{where}: a chart needs a title, or alt text in layout.meta['alt']")
     height = int(layout.get("height") or CHART_HEIGHT)
     data = {"data": figure.get("data", []), "layout": layout}
     text = json.dumps(data, separators=(",", ":")).replace("</", "<\\/")

@@ -61,9 +61,9 @@ class PageMaker:
             answer = ""
         if not answer:
             said = self._log.read_text(encoding="utf-8", errors="replace").strip().splitlines()
-            words = "\n".join(said[-12:]) or "It said nothing."
-            where = f"All of it is in {self._log}"
-            raise PagesError(f"Jupyter Book made no pages:\n\n{words}\n\n{where}")
+            words = "\n".join(said[-12:]) or "The log is empty."
+            where = f"The full log is in {self._log}"
+            raise PagesError(f"Jupyter Book failed to build the pages:\n\n{words}\n\n{where}")
         return [str(warning) for warning in json.loads(answer)]
 
 

@@ -105,7 +105,7 @@ class QuietHandler(SimpleHTTPRequestHandler):
 
     def log_error(self, format: str, *args: object) -> None:  # noqa: A002 the base class's name
         """Log the path and the status of a failed request."""
-        path = getattr(self, "path", "a request that is none")
+        path = getattr(self, "path", "(malformed request)")
         print(f"  {path}: {args[0] if args else format}", file=sys.stderr)
 
 

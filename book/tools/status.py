@@ -14,7 +14,7 @@ from book.tools.lessons import Lesson
 SHOWN = (
     ("redislab", "this book's package"),
     ("redis", "redis-py, the client"),
-    ("fakeredis", "the engine under many of our commands"),
+    ("fakeredis", "supplies the stream data type"),
     ("hiredis", "parses the protocol where it is installed"),
     ("uvloop", "a faster event loop where it is installed"),
     ("lupa", "runs scripts where it is installed"),

@@ -141,7 +141,7 @@ class Reader:
             if self.theme() == theme:
                 return
             self.turn()
-        raise AssertionError(f"no press of the button turns to {theme}")
+        raise AssertionError(f"the theme button never switched to {theme}")
 
     def turn(self):
         """Click the theme button once; it cycles through light, dark and the system's theme."""
@@ -176,7 +176,7 @@ class Reader:
                 url = details["request"]["url"]
                 urls[details["requestId"]] = url
                 if not url.startswith((self.address, "data:", "blob:", "about:", "chrome:")):
-                    found.append(f"asked for {url}")
+                    found.append(f"external request: {url}")
             elif message["method"] == "Network.responseReceived":
                 if details["response"]["status"] >= 400:
                     found.append(f"{details['response']['status']}: {details['response']['url']}")

@@ -66,7 +66,7 @@ def test_a_change_of_what_a_lesson_read_or_started_runs_it_again(ran, name):
     path = ran / name
     before, times = path.read_text(encoding="utf-8"), path.stat()
     path.write_text(f"{before}\n", encoding="utf-8")
-    assert reason(ran).startswith(f"that used {name}")
+    assert reason(ran).startswith(f"affected by changes to {name}")
     # Restore the content but not the modification time, as `git checkout` does.
     path.write_text(before, encoding="utf-8")
     if name == "tool":
@@ -91,7 +91,7 @@ def test_the_text_of_a_lesson_may_change_and_its_code_may_not(ran):
     assert reason(ran) == ""
     book.cells[-1].source += "\nprint('more')"
     nbformat.write(book, path)
-    assert reason(ran) == "with other code than the last time"
+    assert reason(ran) == "with changed code"
     nbformat.write(notebook(CODE), path)
 
 
@@ -105,7 +105,7 @@ def test_what_was_looked_for_in_vain_may_be_there_the_next_time(ran, monkeypatch
     (tmp_path / "no-such-server").write_text("#!/bin/sh\n", encoding="utf-8")
     (tmp_path / "no-such-server").chmod(0o755)
     monkeypatch.setenv("PATH", str(tmp_path), prepend=os.pathsep)
-    assert reason(ran) == "that used no-such-server, changed since"
+    assert reason(ran) == "affected by changes to no-such-server"
 
 
 @pytest.mark.notebook

@@ -54,7 +54,7 @@ def test_the_run_on_the_first_page_is_kept_until_the_package_changes(tmp_path, m
     page = "<!-- insert: failover -->"
     assert "Run 1" in filled(page, "welcome", [], tmp_path)
     assert "Run 1" in filled(page, "welcome", [], tmp_path)
-    monkeypatch.setattr(inserts, "_package", lambda: "another")
+    monkeypatch.setattr(inserts, "_package_digest", lambda: "another")
     assert "Run 2" in filled(page, "welcome", [], tmp_path)
     assert len(list(tmp_path.iterdir())) == 1
     # The live lab resumes at the time of the frame that the page opens with.

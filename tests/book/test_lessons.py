@@ -67,7 +67,7 @@ def test_a_lesson_begins_with_a_question_and_has_all_its_parts_in_order(lesson):
 @pytest.mark.parametrize("lesson", LESSONS)
 def test_a_lesson_says_how_long_it_takes_and_what_it_needs(lesson):
     if lesson.minutes is None:
-        pytest.xfail("this lesson does not say yet how long it takes")
+        pytest.xfail("this lesson does not state its reading time yet")
     line = prose(lesson).splitlines()[4]
     words = rf"\*About {lesson.minutes} minutes, plus exercises\. \S.+\*"
     assert re.fullmatch(words, line), line
@@ -154,7 +154,7 @@ def test_the_commands_for_a_machine_of_ones_own_work(commands, tmp_path):
     assert done.returncode == 0, done.stdout + done.stderr
     assert "Could not connect" not in done.stdout + done.stderr
     assert done.stdout.strip()
-    assert not left, "a server was left"
+    assert not left, "a server is still running"
 
 
 def answers(port):

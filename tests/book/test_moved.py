@@ -33,8 +33,11 @@ def test_an_old_address_leads_to_the_new_one_from_its_own_folder(book):
 
 
 @pytest.mark.parametrize(
-    ("line", "told"),
-    [("book/new: book/new", "_toc.yml lists it"), ("book/old: book/gone", "leads to book/gone")],
+    ("line", "message"),
+    [
+        ("book/new: book/new", "_toc.yml lists it"),
+        ("book/old: book/gone", "redirects to book/gone"),
+    ],
 )
 def test_a_wrong_entry_is_named(book, line, told):
     with pytest.raises(LessonError, match=told):

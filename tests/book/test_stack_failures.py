@@ -58,7 +58,7 @@ def check_fails(stack, proxy, reason, *words):
         assert result.status == 1, result
         return reason in result.output
 
-    until(fails_for_that_reason, f"the check never said: {reason}")
+    until(fails_for_that_reason, f"the check never reported: {reason}")
 
 
 def check_notification_succeeds(stack, *words):

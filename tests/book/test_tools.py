@@ -89,10 +89,10 @@ def test_a_failing_cell_is_named_with_its_notebook_and_its_error(project):
 
 @pytest.mark.notebook
 @pytest.mark.parametrize(
-    ("source", "told"),
+    ("source", "message"),
     [
         ("import os\nos._exit(3)", "DeadKernelError: the notebook's process ended"),
-        ("import time\ntime.sleep(1000)", "TimeoutError: the cell was not done after 5 s"),
+        ("import time\ntime.sleep(1000)", "TimeoutError: the cell timed out after 5 s"),
     ],
 )
 def test_what_came_before_a_cell_that_never_ends_is_kept(project, monkeypatch, source, told):
@@ -187,7 +187,7 @@ def test_a_quick_build_measures_for_a_shorter_time_and_is_no_build_for_readers(p
 
 
 @pytest.mark.notebook
-@pytest.mark.parametrize("how", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
+@pytest.mark.parametrize("stop_signal", [signal.SIGINT, signal.SIGTERM, signal.SIGKILL])
 def test_a_build_that_is_stopped_leaves_nobody_behind(tmp_path, how):
     long = notebook("import time\nopen('begun', 'w').close()\ntime.sleep(100)")
     write_book(tmp_path, {"lesson": long})

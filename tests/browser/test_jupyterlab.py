@@ -252,7 +252,7 @@ class Workbench:
         ]
         names = self.run("return performance.getEntriesByType('resource').map((one) => one.name)")
         ours = (self.lab.origin, "data:", "blob:")
-        return found + [f"asked for {name}" for name in names if not name.startswith(ours)]
+        return found + [f"external request: {name}" for name in names if not name.startswith(ours)]
 
 
 @pytest.fixture(scope="module")

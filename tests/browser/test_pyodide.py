@@ -23,7 +23,7 @@ def pyodide():
     if shutil.which("node") is None or shutil.which("npm") is None:
         if os.environ.get("CI"):
             pytest.fail("node and npm are needed for the Pyodide test")
-        pytest.skip("no node or npm here")
+        pytest.skip("node or npm is not installed")
     folder = CACHE / "node_modules" / "pyodide"
     manifest = folder / "package.json"
     if not manifest.exists() or json.loads(manifest.read_text())["version"] != PYODIDE:

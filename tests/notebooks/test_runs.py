@@ -44,7 +44,7 @@ def test_runs_from_top_to_bottom_and_gives_the_right_answers(lesson, world):
 def test_each_check_has_its_answer_written_down(lesson):
     right = expected(lesson.name)
     if right is None:
-        pytest.xfail("the answers of this lesson are not written down yet")
+        pytest.xfail("this lesson has no answers file yet")
     notebook = nbformat.read(lesson.path, as_version=4)
     assert set(right) == {name for name, _ in checks(notebook)}
 

@@ -55,7 +55,7 @@ print(*codes, os.waitstatus_to_exitcode(os.waitpid(child, 0)[1]))
 @pytest.mark.parametrize("world", ["sim", "live", "plain", "redis"])
 def test_a_child_ends_and_the_lab_goes_on(world: str):
     if world == "redis" and shutil.which("redis-server") is None:
-        pytest.skip("there is no redis-server")
+        pytest.skip("redis-server is not installed")
     # "plain" is the live world on the standard asyncio loop, as when uvloop is not installed.
     code = "import sys; sys.modules['uvloop'] = None\n" if world == "plain" else ""
     done = subprocess.run(

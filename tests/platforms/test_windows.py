@@ -21,7 +21,7 @@ ROOT = HERE.parents[1]
 BREAK = signal.SIGQUIT  # stands in for Ctrl-Break
 LIMIT_SECONDS = 240
 
-pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="made for Python on Linux")
+pytestmark = pytest.mark.skipif(sys.platform != "linux", reason="the emulation requires Linux")
 
 
 def surroundings(**more: str) -> dict[str, str]:
@@ -57,7 +57,7 @@ def end(process: subprocess.Popen[str], number: signal.Signals, sign: str) -> st
     assert process.stdout is not None
     try:
         while sign not in (line := process.stdout.readline()):
-            assert line, "it has ended"
+            assert line, "the process exited early"
         process.send_signal(number)
         return process.communicate(timeout=LIMIT_SECONDS)[0]
     finally:

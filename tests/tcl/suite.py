@@ -215,7 +215,7 @@ def _let_load_breathe(folder: Path) -> None:
 def _change(script: Path, old: str, new: str) -> None:
     """Replace text in a script of the symlinked work folder, without touching the sources."""
     text = script.read_text(encoding="utf-8")
-    assert old in text, f"{script.name} of the suite is another one now"
+    assert old in text, f"the suite's {script.name} lacks the text to patch"
     if script.parent.is_symlink():
         originals = sorted(script.parent.resolve().iterdir())
         script.parent.unlink()

@@ -89,7 +89,7 @@ def test_our_program_passes_what_redis_passes(unit: str, source: Path) -> None:
 def check(unit: str, real: Outcome, ours: Outcome) -> None:
     assert real.finished, f"the suite itself does not run here:\n{real.output[-2000:]}"
     assert real.passed, f"nothing was tested:\n{real.output[-2000:]}"
-    assert ours.finished, f"{unit} hangs or breaks off on our server:\n{ours.output[-2000:]}"
+    assert ours.finished, f"{unit} hangs or aborts on our server:\n{ours.output[-2000:]}"
     passed = set(ours.passed)
     missed = [name for name in real.passed if name not in passed]
     assert surprises(unit, missed, ours.passed) == [], ours.output[-2000:]

@@ -47,6 +47,6 @@ def test_our_servers_replicate_as_redis_wants(unit: str, source: Path) -> None:
     floors = UNITS | LONG_UNITS
     name = f"integration/{unit}"
     outcome = run_unit_with_program(source, name, OUR_PROGRAM, UNIT_TIMEOUT_S)
-    assert outcome.finished, f"{unit} hangs or breaks off:\n{outcome.output[-2000:]}"
+    assert outcome.finished, f"{unit} hangs or aborts:\n{outcome.output[-2000:]}"
     assert surprises(name, outcome.failed, outcome.passed) == [], outcome.output[-2000:]
     assert len(outcome.passed) >= floors[unit], outcome.passed

@@ -57,7 +57,7 @@ def check(source: Path, form: str, unit: str) -> None:
 @pytest.mark.xdist_group("sentinel-suite")
 @pytest.mark.turns(18)
 @pytest.mark.parametrize("unit", UNITS)
-@pytest.mark.parametrize("form", FORMS)
+@pytest.mark.parametrize("combination", FORMS)
 def test_every_form_passes(form: str, unit: str, source: Path) -> None:
     check(source, form, unit)
 

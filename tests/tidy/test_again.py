@@ -90,7 +90,7 @@ def run(folder, *words, **files):
         check=False,
     )
     told = done.stdout + done.stderr
-    return done.returncode, told.partition("then ran alone ===")[2].splitlines()[1:], told
+    return done.returncode, told.partition("rerun alone ===")[2].splitlines()[1:], told
 
 
 def outcomes(lines):
@@ -103,12 +103,12 @@ def test_what_fails_beside_others_only_is_forgiven_and_named(tmp_path):
     code, last, told = run(tmp_path, crowd=CROWD)
     assert code == 0, told
     assert last[-1].startswith("10 passed, 4 rerun in "), told
-    assert {second for _, second in outcomes(last).values()} == {"    alone:         passed"}
+    assert {second for _, second in outcomes(last).values()} == {"    rerun:     passed"}
     assert {name: first for name, (first, _) in outcomes(last).items()} == {
-        "test_crowded[b@c]": "    beside others: failed (AssertionError: crowded)",
-        "test_setup": "    beside others: failed (AssertionError: no server beside others)",
-        "test_teardown": "    beside others: failed (AssertionError: did not stop beside others)",
-        "test_late": "    beside others: failed (Failed: Timeout (>3.0s) from pytest-timeout.)",
+        "test_crowded[b@c]": "    first run: failed (AssertionError: crowded)",
+        "test_setup": "    first run: failed (AssertionError: no server beside others)",
+        "test_teardown": "    first run: failed (AssertionError: did not stop beside others)",
+        "test_late": "    first run: failed (Failed: Timeout (>3.0s) from pytest-timeout.)",
     }
 
 
@@ -117,12 +117,12 @@ def test_what_fails_alone_as_well_fails_the_run(tmp_path):
     code, last, told = run(tmp_path, *words, broken=BROKEN)
     assert code == 1, told
     assert last[-1].startswith("2 failed, 2 passed, 1 error, 1 rerun in "), told
-    alone = "    alone:         failed"
+    alone = "    rerun:     failed"
     assert {name: second for name, (_, second) in outcomes(last).items()} == {
         "test_wrong": f"{alone} (assert (1 + 1) == 3)",
         "test_of_a_broken_fixture": f"{alone} (OSError: no such thing)",
-        "test_that_takes_its_process_along": f"{alone} (it took its process along)",
-        "test_that_took_it_along_once": "    alone:         passed",
+        "test_that_takes_its_process_along": f"{alone} (the test process crashed)",
+        "test_that_took_it_along_once": "    rerun:     passed",
     }
 
 
@@ -130,5 +130,5 @@ def test_failures_everywhere_are_no_chance(tmp_path):
     everywhere = {f"of_file_{n}": "def test_wrong(): assert 0" for n in range(FILES_MAX + 1)}
     code, _, told = run(tmp_path, **everywhere)
     assert code == 1
-    assert "Tests of 13 files failed. That is no chance: none ran again." in told
+    assert "Tests failed in 13 files, too many to be flaky. None were rerun." in told
     assert told.splitlines()[-1].startswith("13 failed in ")

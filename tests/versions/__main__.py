@@ -50,18 +50,18 @@ def book(jobs: int) -> tuple[str, list[str]]:
 def main(arguments: Sequence[str] | None = None) -> int:
     """Test each server version in turn, and return the exit code."""
     parser = argparse.ArgumentParser(prog="python -m tests.versions", description=__doc__)
-    parser.add_argument("names", nargs="*", metavar="server", help=f"of {', '.join(NAMES)}")
-    parser.add_argument("--jobs", type=int, default=4, help="notebooks that run at a time")
+    parser.add_argument("names", nargs="*", metavar="server", help=f"any of {', '.join(NAMES)}")
+    parser.add_argument("--jobs", type=int, default=4, help="notebooks to run in parallel")
     options = parser.parse_args(arguments)
     unknown = [name for name in options.names if name not in NAMES]
     if unknown:
-        parser.error(f"there is no {unknown[0]}, only {', '.join(NAMES)}")
+        parser.error(f"unknown server {unknown[0]}; choose from {', '.join(NAMES)}")
     table, problems = [("server", "labs", "lessons")], []
     for name in options.names or NAMES:
         say(f"{name}")
         missing = install(name)
         if missing:
-            table.append((name, f"not tried: {missing}", ""))
+            table.append((name, f"skipped: {missing}", ""))
             continue
         os.environ[CHOICE] = str(program(name))
         tested = labs(name)

@@ -87,7 +87,7 @@ def unmoved(call, files):
     def changed(*arguments, **options):
         for path in arguments[:files]:
             if is_open(path):
-                raise PermissionError(13, "used by another process, says Windows", str(path))
+                raise PermissionError(13, "Windows: file is in use by another process", str(path))
         return call(*arguments, **options)
 
     return changed
@@ -96,7 +96,7 @@ def unmoved(call, files):
 def for_files_only(call):
     def changed(descriptor, *arguments):
         if is_socket(descriptor):
-            raise OSError(9, "a socket is no file on Windows")
+            raise OSError(9, "a socket is not a file on Windows")
         return call(descriptor, *arguments)
 
     return changed
@@ -104,7 +104,7 @@ def for_files_only(call):
 
 def open_file(path, flags, mode=0o777, **options):
     if os.path.isdir(path):
-        raise PermissionError(13, "Windows opens no directories", str(path))
+        raise PermissionError(13, "Windows cannot open directories", str(path))
     assert flags & (TEXT_TO_BYTES | os.O_CLOEXEC), f"{path} is opened as text, without O_BINARY"
     return os.open(path, flags & ~TEXT_TO_BYTES, mode, **options)
 
@@ -112,7 +112,7 @@ def open_file(path, flags, mode=0o777, **options):
 def select_sockets(*arguments):
     for each in [*arguments[0], *arguments[1]]:
         if not is_socket(each):
-            raise OSError(10038, "select takes nothing but sockets on Windows")
+            raise OSError(10038, "select accepts only sockets on Windows")
     return select.select(*arguments)
 
 
@@ -127,7 +127,7 @@ class Selector(selectors.SelectSelector):
 
     def register(self, fileobj, events, data=None):
         if is_ours() and not is_socket(fileobj):
-            raise OSError(10038, "select takes nothing but sockets on Windows")
+            raise OSError(10038, "select accepts only sockets on Windows")
         return super().register(fileobj, events, data)
 
 
@@ -193,7 +193,7 @@ def not_there(self, *_arguments, **_options):
 
 def add_reader(self, descriptor, callback, *arguments):
     if is_ours() and not is_socket(descriptor):
-        raise OSError(10038, "select takes nothing but sockets on Windows")
+        raise OSError(10038, "select accepts only sockets on Windows")
     return plain_add_reader(self, descriptor, callback, *arguments)
 
 
