@@ -1,1 +1,1 @@
-"""Ours beside the real programs, measured in one run, in turn; `python -m benchmarks --help`."""
+"""Benchmarks of redislab against the real programs; see `python -m benchmarks --help`."""

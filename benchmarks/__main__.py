@@ -1,4 +1,4 @@
-"""`python -m benchmarks`: measure, print the table, say what is reached and what is not."""
+"""Run the benchmarks and print each result next to its target."""
 
 from __future__ import annotations
 

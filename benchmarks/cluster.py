@@ -1,7 +1,7 @@
-"""What a cluster serves, and how long it takes to move slots: ours against real nodes.
+"""Benchmark Cluster throughput and resharding time against real nodes.
 
-Three masters each, without replicas, put together by the real `redis-cli`, which also moves the
-slots. Both clusters run all the time, and are measured in turn.
+Each cluster has three masters and no replicas. The real `redis-cli` creates it and moves the slots.
+Both clusters run throughout and are measured in alternation.
 """
 
 from __future__ import annotations
@@ -26,20 +26,20 @@ MASTERS = 3
 SLOTS = 1000
 KEYS_A_SLOT = 100
 WAIT_S = 60.0
-# With --cluster, redis-benchmark notices its end only at the next quarter of a second. A round of
-# the usual length takes about one second, and would be off by up to a quarter.
+# With --cluster, redis-benchmark notices that it has finished only at the next quarter second. A
+# round of the usual length takes about one second, so it would be off by up to 25%.
 LONGER = 5
 
 
 def cluster_rows(plan: Plan) -> Iterator[Row]:
-    """Requests over three masters; slots that move with their keys."""
+    """Measure throughput over three masters, and the time to migrate slots with their keys."""
     yield from load_rows(plan)
     yield reshard_row(plan)
 
 
 @contextmanager
 def _cluster(start: Callable[..., object]) -> Iterator[list[int]]:
-    """Three masters that serve: their ports."""
+    """Start a cluster of three masters, wait until it is up, and yield their ports."""
     with ExitStack() as stack:
         ports = []
         for _ in range(MASTERS):
@@ -68,13 +68,14 @@ def _serves(port: int) -> bool:
 
 
 def load_rows(plan: Plan) -> Iterator[Row]:
-    """SET and GET over three masters, beside the same on one server.
+    """Measure SET and GET over three masters, relative to a single server.
 
-    The client has to find the right node for each key, and three servers share the processors with
-    it. What a cluster of ours may cost is what one server of ours costs, compared with real ones.
+    The client has to find the right node for each key, and it shares the CPUs with three servers.
+    Our cluster should be as fast relative to a real cluster as our server is relative to a real
+    server.
 
-    With --cluster the client has a thread for each master. A single thread may be too slow to keep
-    a real server busy, so the detail also shows one server under as many threads.
+    With --cluster the client has a thread for each master. A single thread may be too slow to
+    saturate a real server, so the detail also shows one server under the same number of threads.
     """
     with ExitStack() as stack:
         ours, real = (
@@ -109,7 +110,7 @@ def load_rows(plan: Plan) -> Iterator[Row]:
 
 
 def reshard_row(plan: Plan) -> Row:
-    """`redis-cli --cluster reshard`, back and forth between two masters."""
+    """Time `redis-cli --cluster reshard`, back and forth between two masters."""
     slots = SLOTS // 10 if plan.quick else SLOTS
     with _cluster(servers.ours) as ours, _cluster(servers.real) as real:
         moves = []
@@ -122,7 +123,7 @@ def reshard_row(plan: Plan) -> Row:
 
 
 def _fill(port: int, slots: int) -> None:
-    """Give each of the first slots its keys."""
+    """Write `KEYS_PER_SLOT` keys to each of the first `slots` slots."""
     tags: dict[int, str] = {}
     numbers = count()
     while len(tags) < slots:
@@ -139,7 +140,7 @@ def _fill(port: int, slots: int) -> None:
 
 
 def _mover(ports: list[int], slots: int) -> Callable[[], float]:
-    """What moves the first slots from the first master to the second, or back, and times it."""
+    """Return a function that times moving the slots between two masters, reversing each call."""
     names = []
     for port in ports[:2]:
         with redis.Redis(port=port) as client:

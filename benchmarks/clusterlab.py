@@ -1,11 +1,11 @@
-"""What a lab with a cluster costs in `sim`, and a failover, ours against the real one.
+"""Benchmark `ClusterLab` in `sim`, and Cluster failover time against real nodes.
 
-What runs in `sim` is measured in seconds of processor time, so that a busy machine matters less.
+Runs in `sim` are measured in CPU seconds, so that a busy machine matters less.
 
-The failover is measured in two labs that stand side by side, one of our live nodes and one of real
-programs. In every round a master of each is killed, one lab after the other, and started again. The
-clock runs from the kill to the first good write of a key that the dead master has served. When it
-was last pinged is left to chance, so there are ten rounds at least.
+Failover is measured in two labs side by side, one with our live nodes and one with real programs.
+Each round kills and restarts a master in each lab, one lab after the other. The clock runs from the
+kill to the first acknowledged write of a key that the dead master served. The time since the
+master's last PING is random, so there are at least ten rounds.
 """
 
 from __future__ import annotations
@@ -62,7 +62,7 @@ with ClusterLab(seed={{seed}}, masters=15) as lab:
 
 
 def clusterlab_rows(plan: Plan) -> Iterator[Row]:
-    """Labs with clusters in `sim`; the time without a master, ours against real."""
+    """Measure cluster labs in `sim`, and failover downtime against real nodes."""
     seeds = range(plan.rounds)
     made = median(_printed(SIM_LAB, seed) for seed in seeds)
     yield Row("a lab of 6 nodes in sim until all agree", made, 0.5, "at most", "s cpu")
@@ -70,23 +70,23 @@ def clusterlab_rows(plan: Plan) -> Iterator[Row]:
     yield Row("a failover in it, 15 s until down", over, 0.3, "at most", "s cpu")
     rest = _printed(SIM_REST, 0)
     yield Row("30 nodes at rest in sim", rest, 10.0, "at least", "s/s cpu")
-    # Last, so that the others are measured where the real program is missing.
+    # Last, so that the other rows are measured even if redis-server is missing.
     yield from failover_rows(plan)
 
 
 @dataclass
 class _Town:
-    """A lab with a client that writes, and the seconds without a master in each round."""
+    """A lab with a writing client, and the downtime of each round in seconds."""
 
     lab: ClusterLab
     writer: ClusterWriter
     gaps: list[float] = field(default_factory=list)
 
     def fail_over(self, pause: float) -> None:
-        """One round: when all is well, kill a master; start it again at the end.
+        """Run one round: wait for a healthy cluster, kill a master, time the failover, restart it.
 
         Args:
-            pause: seconds that pass before the kill.
+            pause: Seconds to wait before the kill.
         """
         lab, writer = self.lab, self.writer
         lab.wait_until(lambda now: now.settled, WAIT_S, every=0.5)
@@ -103,7 +103,7 @@ class _Town:
         lab.restart(old)
 
     def _good(self, first: int, served: set[int]) -> list[float]:
-        """When writes to some slots were acknowledged, from the first one that counts on."""
+        """Return the acknowledgment times of writes to the `served` slots, from index `first`."""
         return [
             write.ended
             for write in self.writer.writes[first:]
@@ -114,7 +114,7 @@ class _Town:
 
 
 def failover_rows(plan: Plan) -> Iterator[Row]:
-    """From the kill of a master to the first good write: ours against the real nodes."""
+    """Measure the time from killing a master to the next acknowledged write, against real nodes."""
     program("redis-server")
     rounds = max(ROUNDS, plan.rounds)
     with ExitStack() as stack:
@@ -124,7 +124,8 @@ def failover_rows(plan: Plan) -> Iterator[Row]:
             towns.append(_Town(lab, lab.writer(rate=WRITES_PER_SECOND)))
         random = Random(1)
         for number in range(rounds):
-            # Nodes ping each other twice in a timeout: a master may die at any moment between.
+            # Nodes ping each other twice per timeout, and a master may die at any moment in
+            # between.
             pause = random.uniform(1.0, 2.0)
             for town in towns if number % 2 == 0 else reversed(towns):
                 town.fail_over(pause)
@@ -135,7 +136,7 @@ def failover_rows(plan: Plan) -> Iterator[Row]:
 
 
 def _printed(code: str, seed: int) -> float:
-    """The figure that a program of its own prints."""
+    """Run Python code in a new process and return the number that it prints."""
     argv = [sys.executable, "-c", code.format(seed=seed)]
     done = subprocess.run(argv, check=True, capture_output=True, text=True, timeout=600)
     return float(done.stdout)

@@ -1,4 +1,4 @@
-"""Hit rates of the eviction policies, ours against real Redis, and what `maxmemory` costs.
+"""Benchmark eviction hit rates against real Redis, and the overhead of `maxmemory`.
 
 A cache-aside client reads keys and writes those that it missed, with values of 20 to 5,000 bytes.
 The LRU clock counts seconds, so the pace matters: the real servers get the requests spread over
@@ -37,7 +37,7 @@ FILL_KEYS = 300_000
 
 @dataclass
 class Cache:
-    """A cache-aside client, and what it has seen."""
+    """A cache-aside client and its hit statistics."""
 
     client: redis.Redis
     hits: int = 0
@@ -78,7 +78,7 @@ def eviction_rows(plan: Plan) -> Iterator[Row]:
 
 
 def hit_rate_rows(trace: Sequence[int]) -> Iterator[Row]:
-    """A row for each policy, for a sequence of key numbers."""
+    """Yield a row for each eviction policy, given a trace of key numbers."""
     keys = [b"key:%d" % number for number in trace]
     batches = [keys[at : at + BATCH] for at in range(0, len(keys), BATCH)]
     real, moments = _run_real(batches)

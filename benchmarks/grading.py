@@ -1,6 +1,6 @@
-"""Grade an invented class, from a Moodle roster and zip file to the gradebook, in one command.
+"""Benchmark grading a synthetic class, from a Moodle roster and zip file to the gradebook.
 
-Every grade is planted, and the gradebook is checked against the plan. Only the command is timed.
+Every grade is known in advance, and the gradebook is checked against it. Only the command is timed.
 
     python -m benchmarks grading
     python -m benchmarks.grading --students 20 --sheet 4 --keep DIR
@@ -48,7 +48,7 @@ LAST_NAMES = (
 )
 
 Points = Mapping[str, float | None]
-"""By student ID. None is an empty cell in the gradebook."""
+"""Points by student ID. None is an empty cell in the gradebook."""
 
 
 @dataclass(frozen=True)
@@ -78,7 +78,7 @@ def grading_rows(plan: Plan) -> Iterator[Row]:
 
 
 def run(folder: Path, students: int, sheet: str) -> Outcome:
-    """Invent a class in `folder`, grade it with the real command, and read the gradebook."""
+    """Generate a class in `folder`, grade it with the real command, and read the gradebook."""
     planted = plant(folder, students, sheet)
     command = [sys.executable, "-m", "redislab", "sheets", "grade", "download.zip"]
     command += ["--students", "roster.csv", "--out", "grades.csv", "--gradebook", "import.csv"]

@@ -1,8 +1,8 @@
-"""How long each lesson takes in a page, from Run on its last cell to that cell's end.
+"""Benchmark how long each lesson takes in a browser, from Run on its last cell to completion.
 
 That runs every cell and every solution above it. Each lesson gets a new browser profile, so the
-time includes loading and starting Python from the loopback interface. Build the site with
-`make site` first: the site of `make test` has shorter measurements.
+time includes loading and starting Python from the loopback interface. Build the site with `make
+site` first: the site of `make test` has shorter measurements.
 
 Measured with `python -m benchmarks lessons --rounds 1` on two quiet cores, in Chromium 156:
 

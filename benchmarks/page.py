@@ -1,9 +1,8 @@
-"""Labs in a page of the website, in headless Chromium: how soon they run, and how fast.
+"""Benchmark the startup time and speed of labs on the website, in headless Chromium.
 
-The website is the one in `_build/html`, or in the folder that REDISLAB_SITE names, served on the
-loopback interface. Each first visit has a browser profile of its own, so that nothing is kept from
-the one before; the second uses what the first has kept. The worker's processor time is that of its
-thread, which Linux tells.
+The website is served on the loopback interface from `_build/html`, or from the folder that
+REDISLAB_SITE names. Each first visit has a fresh browser profile, so nothing is cached; the second
+visit uses the cache of the first. The worker's CPU time is that of its thread, as Linux reports it.
 """
 
 from __future__ import annotations
@@ -32,7 +31,7 @@ WAIT_SECONDS = 120
 FLAGS = ("--headless", "--no-sandbox", "--disable-gpu", "--no-first-run", "--disable-sync")
 ADDITIONS = 5_000_000
 
-# Presses a button, and says how many milliseconds later the page has drawn what a test looks for.
+# Clicks a button, and returns the milliseconds until the page is drawn with a condition true.
 PRESS = """
 const [button, test, done] = arguments;
 const began = performance.now();
@@ -60,7 +59,7 @@ CLOCK = """Number(document.querySelector('.lab-living .rl-clock')
 
 
 def page_rows(plan: Plan) -> Iterator[Row]:
-    """A start with nothing kept, one with everything, a click, the speed of time, and sizes."""
+    """Measure cold and warm starts, click latency, simulation speed, and download sizes."""
     about = built_labs()
     rounds = 3 if plan.quick else ROUNDS
     loop = (
@@ -102,7 +101,7 @@ def built_labs() -> Any:
 
 
 def additions() -> float:
-    """Seconds for a plain loop in this Python: by it, machines can be compared."""
+    """Time a plain Python loop, as a baseline for comparing machines."""
     began, total = time.perf_counter(), 0
     for one in range(ADDITIONS):
         total += one
@@ -110,13 +109,13 @@ def additions() -> float:
 
 
 def _visit() -> dict[str, float]:
-    """Kill the master on the first page, come back, and let time pass in a lesson's lab."""
+    """Time a first and a second visit, then the simulation and a kill in a lesson's lab."""
     with served_site() as origin, browser_session() as browser:
         browser.get(origin + FIRST)
         wait_for(browser, "return document.querySelector('.lab-alive button')")
         found = {"first": _press(browser, ".lab-alive button", LIVE) / 1000}
         found["cpu"] = _worker_seconds(browser)
-        # The service worker keeps what was loaded; it is there when all of that is.
+        # Wait until the service worker has cached everything that was loaded.
         wait_for(browser, "return window.redislabKept")
         browser.get(origin + FIRST)
         wait_for(browser, "return document.querySelector('.lab-alive button')")
@@ -173,13 +172,13 @@ def _press(browser: Any, button: str, test: str) -> float:
 
 
 def _marked(browser: Any, label: str) -> str:
-    """A selector of the control with this label."""
+    """Tag the control with this label, and return a CSS selector for it."""
     browser.execute_script(f"{CONTROL.format(label)}.dataset.pressed = arguments[0]", label)
     return f"[data-pressed='{label}']"
 
 
 def _worker_seconds(browser: Any) -> float:
-    """Return the processor time of the page's worker so far; its thread has a name of its own."""
+    """Return the CPU time of the page's worker so far, found by the name of its thread."""
     import psutil
 
     seconds = 0.0

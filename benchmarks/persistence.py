@@ -1,7 +1,7 @@
-"""What persistence costs: writing the append-only file, and the longest stall of a save.
+"""Benchmark persistence: AOF write overhead, and the longest stall during a save.
 
-A stall is seen from outside. A client in a process of its own sends PING after PING and notes how
-long each took; what it waits for is whatever else the server's loop does in one go.
+Stalls are measured from outside. A client in a separate process sends PINGs back to back and times
+each one, which shows how long the server's event loop was blocked by other work.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ KEYS = 500_000
 EVERYSEC = ("--appendonly", "yes", "--appendfsync", "everysec")
 NO_REWRITE = ("--auto-aof-rewrite-percentage", "0")
 STALL_MS = 20.0
-# Sends PING after PING until its standard input is closed; prints the longest, in milliseconds.
+# Sends PINGs until its standard input closes, then prints the longest latency in milliseconds.
 PROBE_CODE = """
 import select, socket, sys, time
 connection = socket.create_connection(("127.0.0.1", int(sys.argv[1])))
@@ -41,7 +41,7 @@ print(longest * 1000)
 
 
 def persistence_rows(plan: Plan) -> Iterator[Row]:
-    """SET with `appendfsync everysec` against none, and the stalls of BGSAVE and BGREWRITEAOF."""
+    """Measure SET with and without AOF, and the stalls of BGSAVE and BGREWRITEAOF."""
     yield everysec_row(plan)
     yield from stall_rows(plan)
 
@@ -100,7 +100,7 @@ def stall_rows(plan: Plan) -> Iterator[Row]:
 
 
 def fill(client: redis.Redis, keys: int) -> None:
-    """Keys of every kind, most of them small."""
+    """Write keys of various types, most of them small."""
     pipe = client.pipeline(transaction=False)
     for number in range(keys):
         key = f"key:{number}"
@@ -121,7 +121,7 @@ def fill(client: redis.Redis, keys: int) -> None:
 
 
 def stall(client: redis.Redis, port: int, command: str, field: str) -> tuple[float, float]:
-    """The longest PING in milliseconds while a save goes on, and its duration in seconds."""
+    """Return the longest PING during a save (in ms), and the save's duration in seconds."""
     with Probe(port) as probe:
         began = time.perf_counter()
         client.execute_command(command)
@@ -132,7 +132,7 @@ def stall(client: redis.Redis, port: int, command: str, field: str) -> tuple[flo
 
 
 class Probe:
-    """Sends PING after PING, in a process of its own, while the block lasts."""
+    """Sends PINGs from a separate process for the duration of a `with` block."""
 
     def __init__(self, port: int) -> None:
         self.longest_ms = 0.0

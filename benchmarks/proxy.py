@@ -1,8 +1,8 @@
-"""The proxy: ours against nutcracker, in front of the same three real servers.
+"""Benchmark our proxy against nutcracker, in front of the same three real servers.
 
-Requests a second are what the real redis-benchmark counts with 50 clients. Latency is that of one
-client that waits for each reply: what a proxy adds is what its 99th percentile is above that of a
-server without one.
+Throughput is measured by the real redis-benchmark with 50 clients. Latency is measured with one
+client that waits for each reply. The added latency of a proxy is its 99th percentile minus that of
+a direct connection.
 """
 
 from __future__ import annotations
@@ -41,11 +41,12 @@ alpha:
 
 @dataclass(frozen=True)
 class Testbed:
-    """What is measured side by side.
+    """The ports of the programs that are compared.
 
     Attributes:
-        ours, theirs: the ports of the proxies.
-        server: the port of one of the servers.
+        ours: The port of our proxy.
+        theirs: The port of nutcracker.
+        server: The port of one of the servers.
     """
 
     ours: int
@@ -54,7 +55,7 @@ class Testbed:
 
 
 def proxy_rows(plan: Plan) -> Iterator[Row]:
-    """Requests a second without and with a pipeline, and the latency that is added."""
+    """Measure throughput with and without pipelining, and the added latency."""
     with _testbed() as testbed:
         for pipeline, floor in ((1, 0.8), (PIPELINE, 0.4)):
             for test in ("set", "get"):
@@ -75,7 +76,7 @@ def throughput_row(plan: Plan, testbed: Testbed, test: str, pipeline: int, floor
 
 
 def latency_row(plan: Plan, testbed: Testbed) -> Row:
-    """What is added at the 99th percentile: in turn, because the machine changes."""
+    """Measure the added p99 latency, interleaving the runs because machine load varies."""
     rounds = [
         [_p99_us(port) for port in (testbed.server, testbed.ours, testbed.theirs)]
         for _ in range(2 * plan.rounds)
@@ -102,7 +103,7 @@ def _p99_us(port: int) -> float:
 
 @contextlib.contextmanager
 def _testbed() -> Iterator[Testbed]:
-    """Three real servers, and both proxies in front of them."""
+    """Start three real servers with both proxies in front of them."""
     with contextlib.ExitStack() as stack:
         servers = [stack.enter_context(real())[0] for _ in range(SERVERS)]
         ours = (sys.executable, "-m", "redislab", "proxy")

@@ -1,14 +1,14 @@
-"""RDB files: how fast ours are read into an engine, beside rdbtools, and what a snapshot costs.
+"""Benchmark RDB loading against rdbtools, and the pauses caused by a snapshot.
 
-rdbtools is a reader in pure Python; its fork `rdbtools-tikon93` (extra `bench`) reads what Redis
-7.0 writes. It is measured twice. Once in its own way of bringing a file into a server, which is
-`rdb --command protocol`, with the commands thrown away; and once as a bare parser whose callbacks
-put what they are told into dictionaries, lists and sets, the least that is needed to have the data.
-Neither verifies the checksum, and ours does.
+rdbtools is a pure Python reader; its fork `rdbtools-tikon93` (extra `bench`) reads Redis 7.0 files.
+It is measured in two ways: with `rdb --command protocol`, its own way to load a file into a server,
+discarding the commands; and as a bare parser whose callbacks store the data in dictionaries, lists
+and sets, the minimum needed to hold it. Neither verifies the checksum, but ours does.
 
-Much of the time goes into LZF. Ours is measured with the extra `fast`, which decompresses it in C,
-and rdbtools as it comes, which is in Python. It would use the same C if it finds it; two more rows
-tell how both compare with it, and how without. Files are read as a node's disk reads them.
+Much of the time goes into LZF. Ours is measured with the extra `fast`, which decompresses in C, and
+rdbtools as shipped, which decompresses in Python. rdbtools uses the same C extension if it is
+installed, so two more rows compare both with it and both without. Files are read the way a node's
+disk reads them.
 """
 
 from __future__ import annotations
@@ -25,14 +25,14 @@ from benchmarks import servers
 from benchmarks.rows import Plan, Row, in_turn
 
 FILE_BYTES = 100_000_000
-BYTES_A_KEY = 210  # of the mix below, in the file
+BYTES_A_KEY = 210  # in the file, for the mix of keys below
 SNAPSHOT_KEYS = 500_000
 WORDS = (
     b"lorem ipsum dolor sit amet consectetur adipiscing elit sed do eiusmod tempor incididunt ut "
     b"labore et dolore magna aliqua"
 ).split()
 
-# What makes sure that a reader decompresses in C, and what keeps it from that.
+# Script prefixes that require or prevent LZF decompression in C.
 WITH_C = "import lzf\n"
 WITHOUT_C = "import sys; sys.modules['lzf'] = None"
 
@@ -118,7 +118,7 @@ print(1000 * longest)
 
 
 def rdb_rows(plan: Plan) -> Iterator[Row]:
-    """Loading a file of 100 MB that a real server wrote, and the stops of writing one."""
+    """Measure loading a 100 MB file from a real server, and the pauses while writing a snapshot."""
     with tempfile.TemporaryDirectory(prefix="redislab-bench-") as folder:
         path = Path(folder) / "mixed.rdb"
         make_file(path, FILE_BYTES // 10 if plan.quick else FILE_BYTES)
@@ -144,7 +144,7 @@ def rdb_rows(plan: Plan) -> Iterator[Row]:
 
 
 def make_file(path: Path, size: int) -> None:
-    """A file that a real server writes by its defaults, of about this size and with all types."""
+    """Have a real server with default settings write an RDB file of about `size` bytes."""
     import redis
 
     random = Random(1)
@@ -161,7 +161,7 @@ def make_file(path: Path, size: int) -> None:
 
 
 def _add_key(pipe: object, key: bytes, number: int, random: Random) -> None:
-    """A key of a type, its values now compressible and now not: four of ten are plain strings."""
+    """Queue a write for one key. Types and compressibility vary; four in ten are random strings."""
     call: Callable[..., object] = pipe.execute_command  # type: ignore[attr-defined]
     size = random.randrange(1, 30)
     match number % 10:

@@ -1,7 +1,7 @@
-"""What replication costs: a replica under writes, a full resynchronization, an idle hour in `sim`.
+"""Benchmark replication: SET with a replica, a full resync, and an idle hour in `sim`.
 
-The replicas here are real ones, of our master as of the real one, so that either pays for the same
-replica on the same two cores, and what differs is the master.
+Both our master and the real one get real replicas, so that each pays for the same replica on the
+same two cores and only the master differs.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ with ReplicationLab("sim", replicas=3) as lab:
 
 
 def replication_rows(plan: Plan) -> Iterator[Row]:
-    """SET with a replica and without; a full resynchronization; an hour of simulated idleness."""
+    """Measure SET with and without a replica, a full resync, and an idle simulated hour."""
     yield attached_row(plan)
     yield resynchronization_row(plan)
     yield idle_row(plan)
@@ -45,11 +45,11 @@ def replication_rows(plan: Plan) -> Iterator[Row]:
 
 @dataclass
 class _Master:
-    """A master under writes, and what each round of them showed.
+    """A master under write load, and its results for each round.
 
     Attributes:
-        rates: SETs a second.
-        costs: microseconds of the process's own time for one SET.
+        rates: SETs per second.
+        costs: Microseconds of CPU time per SET.
     """
 
     port: int
@@ -58,25 +58,24 @@ class _Master:
     costs: list[float] = field(default_factory=list)
 
     def measure(self, requests: int) -> None:
-        """One round."""
+        """Run one round of SETs and record the results."""
         before = _cpu_seconds(self.pid)
         self.rates.append(redis_benchmark(self.port, "set", requests))
         self.costs.append((_cpu_seconds(self.pid) - before) / requests * 1e6)
 
 
 def attached_row(plan: Plan) -> Row:
-    """SETs a second of a master with a replica, as a share of those of one without: two programs.
+    """Compare our master and the real one by their SET throughput with a replica versus without.
 
-    Four masters run all the time, of either program one with a replica and one without, and each
-    round measures all four; its ratios are those of neighbors in time. Every other round goes the
-    other way around, so that nobody is always the one that comes first, and a short round that does
-    not count precedes them.
+    Four masters run throughout: ours and the real one, each with and without a replica. Each round
+    measures all four, so that ratios compare runs that are close in time. The order alternates
+    between rounds so that no master always goes first, and a short warm-up round comes before them.
 
-    The ratio is not only what a master does for its replica. The replica is a third process beside
-    the master and the client, and where the system puts the three counts as much where there are
-    two cores: ratios above 1 were seen of masters that spent more on each SET, not less. So what a
-    SET takes of the master's own time, with a replica and without, stands beside it; that is nearly
-    the same on a busy machine.
+    The ratio reflects more than the master's work for its replica. The replica is a third process
+    next to the master and the client, and on two cores their scheduling matters just as much:
+    ratios above 1 have been seen for masters that spent more on each SET. So the detail also shows
+    the master's CPU time per SET with and without a replica, which is nearly the same on a busy
+    machine.
     """
     with ExitStack() as stack:
         masters = []
@@ -101,7 +100,7 @@ def attached_row(plan: Plan) -> Row:
 
 
 def _cpu_seconds(pid: int) -> float:
-    """The time that the main thread of a process has had, which is where commands run."""
+    """Return the CPU time of a process's main thread, which is where commands run."""
     schedstat = Path(f"/proc/{pid}/schedstat").read_text(encoding="ascii")
     return int(schedstat.split()[0]) / 1e9
 
@@ -163,7 +162,7 @@ def _write_key(pipe: redis.client.Pipeline, number: int, random: Random) -> None
 
 
 def _follow(replica: int, master: int) -> None:
-    """Let a replica follow a master, and wait until it has its data."""
+    """Point a replica at a master, and wait until the initial sync has finished."""
     with redis.Redis(port=replica) as client:
         client.replicaof(servers.HOST, master)
         ends = time.monotonic() + WAIT_S
@@ -174,7 +173,7 @@ def _follow(replica: int, master: int) -> None:
 
 
 def _resynchronize(replica: int, master: int, keys: int) -> float:
-    """Seconds from REPLICAOF until an empty replica has all data."""
+    """Return the seconds from REPLICAOF until an empty replica has all the data."""
     with redis.Redis(port=replica) as client:
         client.replicaof("NO", "ONE")
         client.flushall()

@@ -1,14 +1,13 @@
-"""Rings: owners and building against uhashring, many keys at once, placements against nutcracker.
+"""Benchmark hash rings: lookups and construction, bulk placement, and nutcracker parity.
 
-uhashring (extra `bench`) is a ring of its own in pure Python. It has two kinds of ring, one of them
-compatible with ketama; ours is held against whichever of the two is faster. Owners are asked for as
-a cache is: some keys come often and most seldom, by Zipf's law, and each round begins with a new
-ring, which has seen none of them. Ours remembers keys, so two more rows tell what it makes of keys
-that it knows, and of keys that never come again, for which it has to search like the other and is
-to be about as fast: nearly half of such a search is FNV, which Python does byte by byte where
-theirs is one call of C, and a fifth is the remembering.
+uhashring (extra `bench`) is an independent ring in pure Python. It has two kinds of ring, one of
+them compatible with ketama; ours is compared with the faster one. Lookups follow Zipf's law, as in
+a cache, and each round starts with a new ring that has seen no keys. Ours caches lookups, so two
+more rows measure cached keys and keys that never repeat. For the latter it has to search like
+uhashring and should be about as fast: nearly half of such a search is FNV, which Python computes
+byte by byte while their hash is one C call, and a fifth is caching.
 
-What is measured here waits for nothing, so it is measured in the processor's time.
+Nothing here waits for I/O, so all times are CPU time.
 """
 
 from __future__ import annotations
@@ -38,14 +37,14 @@ BULK_KEYS = 1_000_000
 
 
 def ring_rows(plan: Plan) -> Iterator[Row]:
-    """A ring of 100 servers: owners, building, keys in bulk; placements of real nutcracker."""
+    """Measure a 100-server ring: lookups, construction, bulk placement, and nutcracker parity."""
     yield from uhashring_rows(plan)
     yield bulk_row(plan)
     yield placement_row()
 
 
 def uhashring_rows(plan: Plan) -> Iterator[Row]:
-    """Ours against the faster of uhashring's two rings."""
+    """Compare our ring with the faster of uhashring's two rings."""
     try:
         from uhashring import HashRing
     except ImportError as error:
@@ -85,7 +84,7 @@ def uhashring_rows(plan: Plan) -> Iterator[Row]:
 
 
 def bulk_row(plan: Plan) -> Row:
-    """Keys a second that are placed in one call, from a list of them to the numbers of servers."""
+    """Measure the keys per second that one bulk call maps to server indexes."""
     if not has_numpy():
         raise MissingError("numpy is not installed (extra fast)")
     placement = Placement([Server("10.0.0.1", 7000 + number) for number in range(100)])
@@ -97,7 +96,7 @@ def bulk_row(plan: Plan) -> Row:
 
 
 def placement_row() -> Row:
-    """The share of placements that are nutcracker's: all hashes, ketama and modula, all sets."""
+    """Measure the share of placements equal to nutcracker's, for all hashes, ketama and modula."""
     program("nutcracker")
     from tests.ring.placements import SETS, differences
 
@@ -125,14 +124,14 @@ def _ratio(
 
 
 def _zipf_keys() -> list[str]:
-    """Keys that come with a frequency that falls with the number of the key."""
+    """Return keys drawn from a Zipf distribution."""
     weights = list(accumulate(1 / number for number in range(1, ZIPF_NAMES + 1)))
     numbers = Random(1).choices(range(ZIPF_NAMES), cum_weights=weights, k=ZIPF_KEYS)
     return [f"key:{number}" for number in numbers]
 
 
 def _fresh_keys() -> Iterator[list[str]]:
-    """Lists of keys, none of which is in another."""
+    """Yield disjoint lists of keys."""
     for begin in count(0, FRESH_KEYS):
         yield [f"key:{number}" for number in range(begin, begin + FRESH_KEYS)]
 
@@ -142,7 +141,7 @@ def _best_rate(rings: Sequence[HashRing], keys: Sequence[str]) -> float:
 
 
 def _rate(owner: Callable[[str], object], keys: Sequence[str]) -> float:
-    """Owners a second."""
+    """Return the lookups per second."""
 
     def ask() -> None:
         for key in keys:
@@ -152,7 +151,7 @@ def _rate(owner: Callable[[str], object], keys: Sequence[str]) -> float:
 
 
 def _seconds(action: Callable[[], object]) -> float:
-    """What an action takes of the processor's time."""
+    """Return the CPU time that an action takes."""
     begin = time.process_time()
     action()
     return time.process_time() - begin

@@ -1,6 +1,7 @@
-"""What is measured: each row is two measurements in turn, the median of each, and their ratio.
+"""Benchmark result rows, measurement helpers, and the single-server benchmarks.
 
-In turn, because the machine changes under a long run: A B A B ... meets both with the same weather.
+A typical row is the ratio of the medians of two measurements. They are interleaved (A B A B ...) so
+that changes in machine load affect both equally.
 """
 
 from __future__ import annotations
@@ -54,7 +55,16 @@ with SingleLab(world="sim") as lab:
 
 @dataclass(frozen=True)
 class Row:
-    """A line of the table: a figure, or a ratio of two, against its floor or ceiling."""
+    """One benchmark result: a value or a ratio, and its target.
+
+    Attributes:
+        what: The name of the benchmark.
+        measured: The result, or None if it could not be measured.
+        bound: The target value.
+        sense: Whether the target is a floor or a ceiling.
+        unit: The unit of the result; "x" for a ratio.
+        detail: The underlying measurements, for display.
+    """
 
     what: str
     measured: float | None
@@ -65,7 +75,7 @@ class Row:
 
     @property
     def reached(self) -> bool | None:
-        """Whether it is; None where it could not be measured."""
+        """Whether the target is met; None if there is no measurement."""
         if self.measured is None:
             return None
         if self.sense == "at least":
@@ -75,7 +85,7 @@ class Row:
 
 @dataclass(frozen=True)
 class Plan:
-    """How much is measured: rounds a row, requests a round, and whether only the main tests."""
+    """The size of a run: rounds per row, requests per round, and whether to run only key tests."""
 
     rounds: int = 5
     requests: int = 100_000
@@ -83,14 +93,14 @@ class Plan:
 
     @property
     def tests(self) -> list[str]:
-        """The default tests that are run."""
+        """The redis-benchmark tests to run."""
         return [test for test in SUITE if not self.quick or test in QUICK]
 
 
 def in_turn(
     plan: Plan, first: Callable[[], float], second: Callable[[], float]
 ) -> tuple[float, float]:
-    """The medians of two measurements taken A B A B."""
+    """Return the medians of two measurements taken in alternation (A B A B)."""
     pairs = [(first(), second()) for _ in range(plan.rounds)]
     return median(a for a, _ in pairs), median(b for _, b in pairs)
 
@@ -98,13 +108,13 @@ def in_turn(
 def redis_benchmark(
     port: int, test: str, requests: int, pipeline: int = 1, options: tuple[str, ...] = ()
 ) -> float:
-    """Requests a second that the real redis-benchmark counts, with further options."""
+    """Run the real redis-benchmark and return the requests per second."""
     argv = [servers.program("redis-benchmark"), "-p", str(port), "-t", test, "--csv", *options]
     return _rps([*argv, "-n", str(requests), "-P", str(pipeline)])
 
 
 def our_benchmark(port: int, test: str, requests: int, pipeline: int = 1) -> float:
-    """Requests a second that our generator counts."""
+    """Run our load generator and return the requests per second."""
     argv = [sys.executable, "-m", "redislab", "benchmark", "-p", str(port), "-t", test, "--csv"]
     return _rps([*argv, "-n", str(requests), "-P", str(pipeline)])
 
@@ -117,7 +127,7 @@ def _rps(argv: list[str]) -> float:
 
 
 def server_rows(plan: Plan, pipeline: int) -> Iterator[Row]:
-    """Our server against the real one, under the real redis-benchmark."""
+    """Compare our server with the real one under the real redis-benchmark."""
     requests = plan.requests * (4 if pipeline > 1 else 1)
     core, high, low = (PIPELINE_CORE, 0.5, 0.3) if pipeline > 1 else (CORE, 0.9, 0.7)
     with servers.ours() as (our_port, _), servers.real() as (real_port, _):
@@ -137,17 +147,17 @@ def server_rows(plan: Plan, pipeline: int) -> Iterator[Row]:
 
 
 def pipelined_rows(plan: Plan) -> Iterator[Row]:
-    """The same with -P 16."""
+    """Run `server_rows` with -P 16."""
     return server_rows(plan, 16)
 
 
 def plain_rows(plan: Plan) -> Iterator[Row]:
-    """The same without a pipeline."""
+    """Run `server_rows` without pipelining."""
     return server_rows(plan, 1)
 
 
 def fakeredis_rows(plan: Plan) -> Iterator[Row]:
-    """Our server against fakeredis' own, which gets fewer requests because it needs longer."""
+    """Compare our server with fakeredis, which gets fewer requests because it is slower."""
     with servers.ours() as (our_port, _), servers.fake() as (fake_port, _):
         for test in ("set", "get"):
 
@@ -163,7 +173,7 @@ def fakeredis_rows(plan: Plan) -> Iterator[Row]:
 
 
 def generator_rows(plan: Plan) -> Iterator[Row]:
-    """Our generator against redis-benchmark, on one real server."""
+    """Compare our load generator with redis-benchmark, on one real server."""
     with servers.real() as (port, _):
         for pipeline in (1, 16):
             for test in ("set", "get", "incr"):
@@ -182,14 +192,14 @@ def generator_rows(plan: Plan) -> Iterator[Row]:
 
 
 def sim_rows(plan: Plan) -> Iterator[Row]:
-    """Commands a second of redis-py's asyncio client in simulated time."""
+    """Measure the commands per second of redis-py's asyncio client in the `sim` world."""
     code = SIM_CODE.format(count=max(2000, plan.requests // 5))
     rate = median(_printed(code) for _ in range(plan.rounds))
     yield Row("redis-py asyncio in sim", rate, 10_000.0, "at least", "commands/s")
 
 
 def start_rows(plan: Plan) -> Iterator[Row]:
-    """From the call of a lab to its first reply, in a process that has had one before."""
+    """Measure the time from creating a lab to its first reply, in a warmed-up process."""
     for world, limit in (("live", 50.0), ("sim", 5.0)):
         code = START_CODE.format(world=world)
         ms = median(_printed(code) * 1000 for _ in range(plan.rounds))
@@ -197,7 +207,7 @@ def start_rows(plan: Plan) -> Iterator[Row]:
 
 
 def memory_rows(plan: Plan) -> Iterator[Row]:
-    """Resident memory that a million 10-byte keys add."""
+    """Measure the resident memory that a million 10-byte keys add."""
     keys = MEMORY_KEYS // 10 if plan.quick else MEMORY_KEYS
     grown = []
     for make in (servers.ours, servers.real):

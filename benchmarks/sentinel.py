@@ -1,9 +1,9 @@
-"""What Sentinels cost: a failover, ours against the real one; failovers and schedules in `sim`.
+"""Benchmark Sentinel: failover time against the real one, and simulation speed in `sim`.
 
-A failover is measured in two labs that stand side by side, one of our live nodes and one of real
-programs. In every round the master of each is killed, one lab after the other, and started again.
-What a round takes depends on chance (when the master last answered a PING, and now and then an
-election without a winner), so many rounds are needed, whatever is said of the other rows.
+Failover is measured in two labs side by side, one with our live nodes and one with real programs.
+Each round kills and restarts the master of each lab, one lab after the other. The duration of a
+round is random (it depends on when the master last answered a PING, and on occasional split votes),
+so this needs more rounds than the other benchmarks.
 """
 
 from __future__ import annotations
@@ -52,21 +52,21 @@ with SentinelLab(world="sim", replicas=2, sentinels=3) as lab:
 
 
 def sentinel_rows(plan: Plan) -> Iterator[Row]:
-    """A failover, fault schedules and an idle hour in `sim`; failovers, ours against real."""
+    """Measure a failover, fault schedules and an idle hour in `sim`, then real failovers."""
     yield sim_failover_row(plan)
     yield chaos_row(plan)
     yield idle_row(plan)
-    # Last, so that the others are measured where the real programs are missing.
+    # Last, so that the other rows are measured even if the real programs are missing.
     yield from failover_rows(plan)
 
 
 @dataclass
 class _Town:
-    """A lab with a client that writes, and what each round of it showed.
+    """A lab with a writing client, and its results for each round.
 
     Attributes:
-        switches: seconds from the kill to the first `+switch-master`.
-        writes: seconds from the kill to the first write that another server acknowledged.
+        switches: Seconds from the kill to the first `+switch-master`.
+        writes: Seconds from the kill to the first write that another server acknowledged.
     """
 
     lab: SentinelLab
@@ -75,10 +75,10 @@ class _Town:
     writes: list[float] = field(default_factory=list)
 
     def fail_over(self, pause: float) -> None:
-        """One round: when all is well, kill the master; start it again at the end.
+        """Run one round: wait for a healthy lab, kill the master, time the failover, restart it.
 
         Args:
-            pause: seconds that pass before the kill.
+            pause: Seconds to wait before the kill.
         """
         lab = self.lab
         lab.wait_until(lambda now: now.settled, WAIT_S, every=0.5)
@@ -108,9 +108,9 @@ class _Town:
 
 
 def failover_rows(plan: Plan) -> Iterator[Row]:
-    """From kill to +switch-master and to the client's first good write: medians, and the worst.
+    """Measure the median and worst time from a kill to +switch-master and to the next write.
 
-    A plan of the usual five rounds is one of 20 here; one of fewer is taken at its word.
+    The default of five rounds becomes 20 here; any other number is used as given.
     """
     for name in ("redis-server", "redis-sentinel"):
         program(name)
@@ -152,7 +152,7 @@ def sim_failover_row(plan: Plan) -> Row:
 
 
 def chaos_row(plan: Plan) -> Row:
-    """Schedules a minute, one process, its start counted in."""
+    """Measure the fault schedules per minute in one process, including its startup."""
     count = 2 if plan.quick else 2 * plan.rounds
     argv = [sys.executable, "-m", "redislab", "chaos", "--seeds", f"1..{count}"]
     began = time.perf_counter()
@@ -171,7 +171,7 @@ def idle_row(plan: Plan) -> Row:
 
 
 def _printed(code: str) -> float:
-    """The figure that a program of its own prints."""
+    """Run Python code in a new process and return the number that it prints."""
     argv = [sys.executable, "-c", code]
     done = subprocess.run(argv, check=True, capture_output=True, text=True, timeout=300)
     return float(done.stdout)

@@ -1,4 +1,4 @@
-"""The servers that are measured, each in a process of its own."""
+"""Start the servers under benchmark, each in its own process."""
 
 from __future__ import annotations
 
@@ -26,11 +26,11 @@ server.serve_forever()
 
 
 class MissingError(Exception):
-    """A program that a row needs is not there; the message names it."""
+    """A program or resource that a benchmark needs is missing; the message names it."""
 
 
 def program(name: str) -> str:
-    """The path of a program."""
+    """Return the path of an installed program."""
     path = shutil.which(name)
     if path is None:
         raise MissingError(f"{name} is not installed")
@@ -39,7 +39,7 @@ def program(name: str) -> str:
 
 @contextlib.contextmanager
 def real(*options: str) -> Iterator[tuple[int, int]]:
-    """A real redis-server, without persistence unless options say so: its port and process id."""
+    """Run a real redis-server, by default without persistence, and yield its port and PID."""
     port = free_port()
     argv = [program("redis-server"), "--port", str(port), "--save", "", *options]
     with _started(argv, port) as pid:
@@ -48,7 +48,7 @@ def real(*options: str) -> Iterator[tuple[int, int]]:
 
 @contextlib.contextmanager
 def ours(*options: str) -> Iterator[tuple[int, int]]:
-    """Our live server: its port and process id."""
+    """Run our live server, and yield its port and PID."""
     port = free_port()
     argv = [sys.executable, "-m", "redislab", "server", "--port", str(port), "--save", ""]
     with _started([*argv, *options], port) as pid:
@@ -57,7 +57,7 @@ def ours(*options: str) -> Iterator[tuple[int, int]]:
 
 @contextlib.contextmanager
 def fake() -> Iterator[tuple[int, int]]:
-    """The TCP server that fakeredis brings: its port and process id."""
+    """Run the TCP server of fakeredis, and yield its port and PID."""
     port = free_port()
     with _started([sys.executable, "-c", FAKEREDIS, str(port)], port) as pid:
         yield port, pid

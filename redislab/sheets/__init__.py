@@ -1,4 +1,4 @@
-"""Exercise sheets: every student gets numbers of their own, and the simulation knows the answers.
+"""Exercise sheets with different numbers for every student, graded by simulation.
 
 In a sheet's notebook:
 
@@ -7,23 +7,24 @@ In a sheet's notebook:
     sheet = Sheet("3")
     sheet.check("died", 7.4)
 
-The notebooks in `notebooks/sheets/` are the source of all forms of a sheet. On the command line,
-`redislab sheets` makes them for a class, and grades what comes back.
+The notebooks in `notebooks/sheets/` are the source of every variant of a sheet. The command
+`redislab sheets` generates the sheets for a class and grades the submissions.
 
 Read the files in this order:
 
 - Questions. `seeds.py` turns a student into a seed and the seed into numbers. `questions.py`
-  defines a question, `forms.py` and `quantities.py` read answers, and `catalog.py` lists each
+  defines a question, `forms.py` and `quantities.py` parse answers, and `catalog.py` lists each
   sheet's editions. The first edition has a file per sheet, such as `sentinel.py`; `edition2/` has
-  what changed since. `sheet.py` puts them together for one student.
-- Handing out. `classlist.py` reads a class list with the steps in `roster/`. `notebooks.py` makes
-  the student's and the instructor's notebook from a source, and `printing.py` prints them.
-- Hand-ins. `archives.py` reads folders and zip files, `handedin.py` a notebook, `uploaders.py`
-  identifies who uploaded it, and `matching.py` matches it to a student.
+  the changes. `sheet.py` combines them for one student.
+- Handing out. `classlist.py` reads a class list with the steps in `roster/`. `notebooks.py`
+  generates the student's and the instructor's notebook from a source, and `printing.py` prints
+  them.
+- Submissions. `archives.py` reads folders and zip files, `submission.py` reads a notebook,
+  `uploaders.py` identifies who uploaded it, and `matching.py` matches it to a student.
 - Running a notebook. `sandbox.py` starts `child.py`, which runs cells with `cellcode.py` and
-  `interpreter.py`; `answers.py` decides which value counts. `wires.py`, `standins.py` and
-  `messages.py` run a student's function against a lab, for the trials of `programs.py`.
-- Grades. `grading.py` judges the answers, and `results.py` and `overrides.py` settle the grades.
+  `interpreter.py`; `answers.py` decides which value counts. `function_host.py`, `standins.py` and
+  `messages.py` run a student's function against a lab, for the trials in `programs.py`.
+- Grades. `grading.py` judges the answers, and `results.py` and `overrides.py` finalize the grades.
   `grades.py`, `report.py`, `feedback.py` and `gradebook.py` write them out.
 - `command.py` parses the command line for `command_make.py` and `command_grade.py`.
 """

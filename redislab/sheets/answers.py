@@ -24,12 +24,12 @@ from redislab.sheets.sandbox import Function, Strange, Value
 
 @dataclass(frozen=True)
 class Chosen:
-    """The answer to one question.
+    """The value that counts as the answer to one question.
 
     Attributes:
-        value: the one that is judged; None if there is none.
-        note: why, if that is not obvious.
-        rival: another answer in the notebook, which does not count.
+        value: The value to grade, or None if there is none.
+        note: The reason for the choice, if it is not obvious.
+        rival: Another answer in the notebook, which does not count.
     """
 
     value: Value | None
@@ -63,13 +63,13 @@ def shown(form: Form, answer: Any) -> str:
 
 
 def choose(name: str, form: Form, values: Sequence[Value], code_cells: int) -> Chosen:
-    """Apply the rule of this module.
+    """Choose the value to grade, by the rules in the module docstring.
 
     Args:
-        name: of the question.
-        form: of its answer.
-        values: that the variable had, in order.
-        code_cells: how many the notebook has.
+        name: The name of the question.
+        form: The expected form of the answer.
+        values: The values that the variable had, in order.
+        code_cells: The number of code cells in the notebook.
     """
     ran = [each for each in values if not each.is_recovered]
     answers = [each for each in ran if is_answer(form, each)]

@@ -1,6 +1,6 @@
-"""Read every file of a hand-in: a folder, a zip file, or any mix of the two.
+"""Read every submitted file from a folder, a zip file, or any mix of the two.
 
-A member of a zip file is extracted under a name of our own, so its name cannot point outside the
+A member of a zip file is extracted under a generated name, so its own name cannot point outside the
 temporary folder. That folder is deleted before any notebook runs.
 """
 
@@ -24,22 +24,22 @@ from redislab.sheets.uploaders import uploader_in
 Parts = tuple[str, ...]
 
 DEPTH_MAX = 4
-"""How many zip files may be nested, the platform's download included."""
+"""The maximum nesting depth of zip files, including the platform's download."""
 
 
 @dataclass(frozen=True)
 class Quota:
-    """How many files a zip file may hold, and how many megabytes may be extracted from it."""
+    """Limits on the number of files in a zip file and on the megabytes extracted from it."""
 
     files: int
     megabytes: int
 
 
 DOWNLOAD_MAX = Quota(20_000, 2_000)
-"""For the download of a whole class."""
+"""The quota for the download of a whole class."""
 
 UPLOAD_MAX = Quota(1_000, 200)
-"""For one student's zip file, together with the zip files inside it."""
+"""The quota for one student's zip file, including the zip files inside it."""
 
 _OTHER_ARCHIVES = (".rar", ".7z", ".tar", ".gz", ".tgz", ".bz2", ".xz")
 _SYSTEM_FILES = ("__macosx", "__pycache__", "thumbs.db", "desktop.ini")
@@ -56,14 +56,14 @@ _DAMAGE = (
 
 @dataclass(frozen=True)
 class File:
-    """A file of the hand-in.
+    """A submitted file.
 
     Attributes:
-        parts: its path inside the hand-in, where a zip file counts as a folder.
-        work: the sheet in it; None if it has none.
-        reason: why it has none.
-        lost: whether it may hold a sheet that could not be read.
-        solutions: whether it is the instructor's edition of a sheet.
+        parts: The path inside the download, where a zip file counts as a folder.
+        work: The sheet that the file contains, or None.
+        reason: Why the file has no sheet.
+        lost: Whether the file may contain a sheet that could not be read.
+        solutions: Whether the file is the instructor's edition of a sheet.
     """
 
     parts: Parts
@@ -86,9 +86,10 @@ def collect(
     """Return every file in `source`, sorted by name. Names are unique.
 
     Args:
-        source: a folder, a zip file or a single notebook.
-        names_student: whether a path names a student. It picks the code page of non-UTF-8 names.
-        ignore: the instructor's own files and folders, which were not handed in.
+        source: A folder, a zip file or a single notebook.
+        names_student: Returns whether a path names a student. Used to pick the code page of
+            non-UTF-8 names.
+        ignore: The instructor's own files and folders, which are not submissions.
 
     Raises:
         ValueError: `source` is a zip file that cannot be read.
@@ -119,11 +120,11 @@ def _with_unique_names(files: list[File]) -> list[File]:
 
 
 class _OverQuotaError(Exception):
-    """A zip file holds too much; the message says how."""
+    """A zip file exceeds its quota; the message names the limit."""
 
 
 class _Budget:
-    """What has been used of a quota."""
+    """Tracks the usage of a quota."""
 
     def __init__(self, quota: Quota) -> None:
         self._quota = quota

@@ -1,8 +1,9 @@
-"""Which sheets there are, and which questions each of them has.
+"""The catalog of exercise sheets, their editions and their questions.
 
-An edition is a list of questions that was handed out once. It is never changed: a sheet of that
-edition can come back to be graded at any time. A new question, or another order, is a new edition.
-The first edition's modules are in this package, and those of edition N in its package `editionN`.
+An edition is a list of questions that has been handed out. It never changes, because a sheet of
+that edition can be submitted for grading at any time. A new question or a different order requires
+a new edition. The first edition's modules are in this package, and those of edition N are in the
+subpackage `editionN`.
 """
 
 from __future__ import annotations
@@ -15,14 +16,14 @@ from redislab.sheets.questions import Question
 
 @dataclass(frozen=True)
 class Entry:
-    """A sheet.
+    """The description of one sheet in the catalog.
 
     Attributes:
-        name: as on the command line.
-        title: what it is about.
-        file: the name of its notebook, without the ending.
-        module: the module below `redislab.sheets` that has its questions.
-        editions: the names of the questions of each edition, in order.
+        name: The name used on the command line.
+        title: The topic.
+        file: The name of the source notebook, without the extension.
+        module: The module below `redislab.sheets` that defines the questions.
+        editions: The question names of each edition, in order.
     """
 
     name: str
@@ -33,19 +34,19 @@ class Entry:
 
     @property
     def label(self) -> str:
-        """What it is called: "Sheet 3"."""
+        """The display name, such as "Sheet 3"."""
         return f"Sheet {self.name}" if self.name.isdecimal() else "Final sheet"
 
     @property
     def edition(self) -> int:
-        """The newest one; they are counted from 1."""
+        """The number of the newest edition, counted from 1."""
         return len(self.editions)
 
     def questions(self, edition: int | None = None) -> tuple[Question, ...]:
-        """The questions of an edition; None is the newest one.
+        """Return the questions of an edition, by default the newest.
 
         Raises:
-            ValueError: There is no such edition here.
+            ValueError: This version of redislab has no such edition.
         """
         wanted = self.edition if edition is None else edition
         if not 1 <= wanted <= self.edition:
@@ -117,10 +118,10 @@ SHEETS = {
 
 
 def entry(name: str) -> Entry:
-    """A sheet by its name: "3", "sheet 3", "sentinel".
+    """Look up a sheet by name: "3", "sheet 3" or "sentinel".
 
     Raises:
-        ValueError: There is no such sheet. The message lists those that there are.
+        ValueError: There is no such sheet. The message lists the available ones.
     """
     word = str(name).strip().casefold().removeprefix("sheet").strip(" -_")
     for each in SHEETS.values():

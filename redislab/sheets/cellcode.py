@@ -35,8 +35,8 @@ class Statement:
     """A top-level statement of a cell.
 
     Attributes:
-        node: its syntax tree.
-        text: its source.
+        node: The syntax tree.
+        text: The source code.
     """
 
     node: ast.stmt
@@ -45,11 +45,11 @@ class Statement:
 
 @dataclass(frozen=True)
 class Parsed:
-    """A cell as statements.
+    """A cell split into statements.
 
     Attributes:
-        statements: all that are valid Python.
-        error: the syntax error that keeps the cell as a whole from running; empty if there is none.
+        statements: The statements that are valid Python.
+        error: The syntax error that keeps the cell as a whole from running, or "".
     """
 
     statements: tuple[Statement, ...]

@@ -1,10 +1,10 @@
-"""The process that runs one handed-in notebook, with limits; `sandbox.py` starts it.
+"""The child process that runs one submitted notebook under limits; `sandbox.py` starts it.
 
 It runs the cells from top to bottom, and reports each statement that it starts, each error, and
-each value that an answer's variable takes. It is not given the right answers, so nothing that a
-notebook changes here can change how it is judged.
+each value that an answer's variable takes. It never receives the correct answers, so nothing that a
+notebook changes here can affect how it is judged.
 
-The limits stop accidents and curious students. They do not stop somebody who is determined to break
+The limits stop accidents and curious students. They do not stop a determined attacker who breaks
 out of Python: grade such notebooks in a container.
 """
 
@@ -30,7 +30,7 @@ from redislab.sheets.forms import TEXT_MAX
 from redislab.sheets.interpreter import Interpreter, Unavailable, UnavailableError
 from redislab.sheets.messages import ENDLESS, EnoughError, Message, Wire, WireError, worded
 
-# What reaches other machines and other programs.
+# Audit events that reach the network or other programs.
 _CLOSED = frozenset(
     [
         "socket.connect",
@@ -66,7 +66,7 @@ _CHANGES = frozenset(
 )
 
 IDLE_TIMES = 4
-"""A cell may spend so many times its CPU limit on waiting."""
+"""The time that a cell may spend waiting, as a multiple of its CPU limit."""
 
 _GRACE_SECONDS = 1.0
 _CODE_MAX = 6000
@@ -77,7 +77,7 @@ class _RefusedError(PermissionError):
 
 
 def main() -> None:
-    """Carry out the grader's orders until it closes the connection."""
+    """Serve the grader's requests until it closes the connection."""
     wire = _take_the_line()
     order = wire.receive()
     _limit(order["memory_bytes"], order["cpu_seconds"])
@@ -108,7 +108,7 @@ def _take_the_line() -> Wire:
 
 
 class _Quiet(io.StringIO):
-    """Discards what is printed."""
+    """A text stream that discards its output."""
 
     def write(self, text: str) -> int:
         return len(text)
@@ -125,7 +125,7 @@ def _limit(memory_bytes: int, cpu_seconds: int) -> None:
         (resource.RLIMIT_FSIZE, 50_000_000),
         (resource.RLIMIT_CORE, 0),
     ):
-        with suppress(OSError, ValueError):  # macOS knows some of them by name only
+        with suppress(OSError, ValueError):  # macOS defines some limits but rejects them
             resource.setrlimit(what, (most, most))
     with suppress(OSError, ValueError):
         # The soft limit comes first, and its signal tells the grader why the process ended.
@@ -133,7 +133,7 @@ def _limit(memory_bytes: int, cpu_seconds: int) -> None:
 
 
 def _guard(private: list[Path]) -> None:
-    """Refuse the network, other programs, files elsewhere, and the files of the grader."""
+    """Block the network, subprocesses, writes outside this folder, and the grader's files."""
     here = os.path.realpath(".")
     closed = [os.path.realpath(each) for each in private]
 
@@ -194,7 +194,7 @@ class _Notebook:
                 self._run_cell(cell)
 
     def recover(self, missing: set[str]) -> None:
-        """Run what `run` did not reach, where that could answer one of these questions."""
+        """Run the statements that `run` did not reach, if they could answer a missing question."""
         for cell, first in self._unreached.items():
             statements = list(enumerate(self._cells[cell].statements))[first:]
             if any(binds(each.node) & missing for _, each in statements):
@@ -204,7 +204,7 @@ class _Notebook:
                             self._run_statement(cell, index, statement)
 
     def call(self, request: Message) -> str | None:
-        """Call a function of the notebook; return what went wrong, if anything."""
+        """Call a function of the notebook, and return an error message or None."""
         from redislab.sheets.standins import call
 
         def send(message: Message) -> Message:
@@ -215,7 +215,7 @@ class _Notebook:
             return "it was not defined when the notebook was run a second time"
         function, before = self._functions[request["call"]]
         names = self._python.names
-        # Only the first call looks, because a function may change its own globals.
+        # Check only on the first call, because a function may change its own globals.
         if request["call"] not in self._reused:
             self._reused[request["call"]] = self._overwritten(function, before)
         reused = self._reused[request["call"]]
@@ -244,7 +244,8 @@ class _Notebook:
                 if failure is not None and first is None:
                     first, ours = failure, _is_ours(failure)
                     self._wire.send(problem=_described(failure), cell=cell, ours=ours)
-                # In the student's Jupyter, the cell did not stop at what only fails here.
+                # Continue after an error of the grader's environment: the student's Jupyter did not
+                # stop.
                 if isinstance(failure, EnoughError) or (first is not None and not _is_ours(first)):
                     break
         if first is None:
@@ -306,7 +307,7 @@ class _Notebook:
         return list(found)
 
     def _overwritten(self, function: Any, before: dict[str, Any]) -> list[str]:
-        """Return the globals of a function that were later reused for another kind of thing."""
+        """Return the function's globals that were later rebound to a different kind of value."""
 
         def kind(value: Any) -> str:
             if isinstance(value, int | float):
@@ -346,14 +347,15 @@ def _described(failure: BaseException) -> str:
 
 @contextmanager
 def _at_most(seconds: float, *, may_idle: bool = False) -> Iterator[None]:
-    """Raise EnoughError in this block after so much CPU time, or several times as much waiting.
+    """Raise `LimitExceededError` in the block when it exceeds its CPU or idle time limit.
 
-    Time in which the process is ready to run does not count, so a busy machine changes nothing. If
-    the error is caught, or cannot be raised inside C code, SIGPROF ends the process soon after.
+    The idle limit is `IDLE_FACTOR` times the CPU limit. Time spent waiting for a CPU does not
+    count, so a busy machine changes nothing. If the error is caught, or cannot be raised inside C
+    code, SIGPROF ends the process soon after.
 
     Args:
-        seconds: of CPU time.
-        may_idle: whether waiting is free, because the block waits for the grader.
+        seconds: The CPU time limit.
+        may_idle: Whether to disable the idle limit, because the block waits for the grader.
     """
     if sys.platform == "win32":
         yield
@@ -406,7 +408,7 @@ def _plain(value: Any) -> Message:
     if callable(value):
         return {"function": True}
     try:
-        number = float(value)  # also a number of numpy
+        number = float(value)  # also accepts numpy scalars
     except Exception:
         return {"strange": type(value).__name__}
     return {"value": number}

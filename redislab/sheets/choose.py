@@ -1,6 +1,6 @@
-"""The questions of sheet 6: which way to run Redis fits, and which number rules out the others.
+"""Questions of sheet 6: choosing a Redis deployment mode that meets given requirements.
 
-The answers come from the rules of `redislab.choosing`, which lesson 6.1 is about.
+The answers come from the rules in `redislab.choosing`, which lesson 6.1 covers.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from redislab.sheets.forms import Name, Number
 from redislab.sheets.questions import Mistake, Numbers, Question, Solved, Verdict
 from redislab.sheets.seeds import SEED_MAX, Draw
 
-# -- 1: the cheapest mode that will do -------------------------------------------------------------
+# -- 1: the cheapest mode that fits ----------------------------------------------------------------
 
 _NEEDS = ("data_gb", "data_year_gb", "reads", "writes", "outage_s", "lost_writes")
 
@@ -34,7 +34,7 @@ def _planned(numbers: Numbers) -> Choice:
 
 
 def _cheapest_numbers(draw: Draw) -> Numbers:
-    """Needs that at least one mode can meet."""
+    """Draw requirements that at least one mode can meet."""
     while not _planned(numbers := _shop_needs(draw)).fits:
         pass
     return numbers
@@ -74,7 +74,7 @@ cheapest = Question(
     learning=True,
 )
 
-# -- 2: the last backup ----------------------------------------------------------------------------
+# -- 2: writes lost since the last backup ----------------------------------------------------------
 
 
 def _backups_numbers(draw: Draw) -> Numbers:
@@ -105,7 +105,7 @@ backups = Question(
     learning=True,
 )
 
-# -- 3: how many replicas --------------------------------------------------------------------------
+# -- 3: the number of replicas ---------------------------------------------------------------------
 
 
 def _copies_numbers(draw: Draw) -> Numbers:
@@ -140,7 +140,7 @@ copies = Question(
     learning=True,
 )
 
-# -- 4: one machine too few ------------------------------------------------------------------------
+# -- 4: Sentinels that die with the master ---------------------------------------------------------
 
 _ENDS = {
     "promoted": "The other Sentinels promote a replica.",
@@ -193,7 +193,7 @@ machine = Question(
     solve=_machine,
 )
 
-# -- 5: the smallest server that will do -----------------------------------------------------------
+# -- 5: the smallest server that fits --------------------------------------------------------------
 
 
 def _smallest_numbers(draw: Draw) -> Numbers:
@@ -248,7 +248,7 @@ smallest = Question(
     learning=True,
 )
 
-# -- 6: a limit for what is lost -------------------------------------------------------------------
+# -- 6: limit lost writes with min-replicas-max-lag ------------------------------------------------
 
 
 def _limit_numbers(draw: Draw) -> Numbers:

@@ -1,8 +1,8 @@
-"""Read a class list as a learning platform exports it or as people save it.
+"""Read a class list, either exported by a learning platform or saved by hand.
 
-The file has a row for each student, with an ID that is theirs alone and perhaps their name.
-Everything else varies: separators, encodings, the language of the headings, titles, totals and
-signatures. The `roster` package has the steps; this module puts them together.
+The file has a row for each student, with a unique ID and optionally a name. Everything else varies:
+separators, encodings, the language of the headings, titles, totals and signatures. The `roster`
+package has the steps; this module combines them.
 """
 
 from __future__ import annotations
@@ -44,13 +44,13 @@ _SPREADSHEET_ERROR = re.compile(r"#(N/A|NAME\?|[A-Z/0]+!)")
 
 @dataclass(frozen=True)
 class Student:
-    """Somebody in the class.
+    """A student in the class.
 
     Attributes:
-        id: what tells them apart, as it stands in the list.
-        name: their name; "" if the list has none.
-        row: the line of the file, from 1.
-        aliases: other identifiers in the row: the platform's user ID, a login, an email address.
+        id: The unique ID, as written in the list.
+        name: The name, or "" if the list has none.
+        row: The line number in the file, from 1.
+        aliases: Other identifiers in the row: the platform's user ID, a login, an email address.
     """
 
     id: str
@@ -64,13 +64,13 @@ class Student:
 
 @dataclass(frozen=True)
 class Roster:
-    """A class list, and how it was read.
+    """A parsed class list and the details of how it was read.
 
     Attributes:
-        students: in the order of the list.
-        layout: the headings, the rows, and the columns that were chosen.
-        remarks: skipped rows and warnings, a line each.
-        separator: between the cells of the file; a comma for a workbook.
+        students: The students, in list order.
+        layout: The headings, the rows, and the columns that were chosen.
+        remarks: Skipped rows and warnings, one line each.
+        separator: The cell separator of the file; a comma for a workbook.
     """
 
     students: list[Student]
@@ -80,7 +80,7 @@ class Roster:
 
     @property
     def platform(self) -> str:
-        """Where the list was exported: "canvas", "moodle", "blackboard", or "" if unknown."""
+        """The exporting platform: "canvas", "moodle", "blackboard", or "" if unknown."""
         return self.layout.format.platform
 
     def describe(self) -> str:
@@ -104,12 +104,12 @@ def read_roster(
     """Read a class list from delimited text or an .xlsx workbook.
 
     Args:
-        path: the file.
-        id_column: the heading of the IDs, or their column's number from 1.
-        name_column: likewise for the names; several columns are separated by commas.
+        path: The file to read.
+        id_column: The heading of the ID column, or its number from 1.
+        name_column: The same for the names; separate several columns with commas.
 
     Raises:
-        ClassListError: The file is no such list, or two rows are one student.
+        ClassListError: The file is not a class list, or two rows have the same student.
     """
     try:
         data = _start_of(path)
@@ -132,21 +132,21 @@ def read_roster(
 
 
 def read_class(path: Path) -> list[Student]:
-    """The students of a class list, in its order.
+    """Return the students of a class list, in list order.
 
     Raises:
-        ClassListError: The file is no such list, or two rows are one student.
+        ClassListError: The file is not a class list, or two rows have the same student.
     """
     return read_roster(path).students
 
 
 def students_in(text: str) -> list[Student]:
-    """The students in the text of a class list."""
+    """Parse the students from the text of a class list."""
     return _from_rows(text_rows(text), None, None).students
 
 
 def separator_of(path: Path) -> str:
-    """What stands between the cells of a class list: the spreadsheet that wrote it wants the same.
+    """Return the cell separator of a class list, which the instructor's spreadsheet expects too.
 
     Raises:
         OSError: The file cannot be read.

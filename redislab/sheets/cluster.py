@@ -1,4 +1,4 @@
-"""The questions of sheet 4: slots, redirections, and what a cluster survives."""
+"""Questions of sheet 4: Cluster slots, redirects and fault tolerance."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from redislab.worlds.base import CLIENT, WorldError
 
 SLOTS = 16384
 
-# -- 1: follow a key -------------------------------------------------------------------------------
+# -- 1: find a key's node --------------------------------------------------------------------------
 
 
 def _served_numbers(draw: Draw) -> Numbers:
@@ -69,7 +69,7 @@ served = Question(
     solve=_served,
 )
 
-# -- 2: names that belong together -----------------------------------------------------------------
+# -- 2: hash tags ----------------------------------------------------------------------------------
 
 
 def _together_numbers(draw: Draw) -> Numbers:
@@ -95,7 +95,7 @@ def _together_trial(numbers: Numbers, answer: str) -> Verdict:
     with SingleLab(config={"cluster-enabled": "yes"}) as lab:
         client: Any = lab.client()
         client.execute_command("CLUSTER", "ADDSLOTSRANGE", 0, SLOTS - 1)
-        lab.run_for(3.0)  # until it serves
+        lab.run_for(3.0)  # until the cluster state is ok
         for customer in range(numbers["first"], numbers["first"] + numbers["customers"]):
             own = [name.replace("N", str(customer)) for name in names]
             try:
@@ -121,7 +121,7 @@ together = Question(
     learning=True,
 )
 
-# -- 3: what a cluster survives --------------------------------------------------------------------
+# -- 3: which failures a cluster survives ----------------------------------------------------------
 
 _ENDS = {
     "served": "Replicas take over, and all keys can be read and written again.",
@@ -164,7 +164,7 @@ def _deaths(numbers: Numbers) -> Solved:
             lab.kill(name)
         timeout = numbers["timeout_ms"] / 1000
         lab.run_for(2 * timeout + 3)
-        if answer == "served":  # two replicas may have split the votes, and stand again
+        if answer == "served":  # two replicas may split the vote and retry
             lab.wait_until(lambda now: now.ok, 20 * timeout, every=timeout)
         now = lab.snapshot()
         alive = next(name for name in lab.nodes if name not in dead)
@@ -194,7 +194,7 @@ deaths = Question(
     solve=_deaths,
 )
 
-# -- 4: writes that nobody will find ---------------------------------------------------------------
+# -- 4: writes to a master in the minority ---------------------------------------------------------
 
 
 def _stranded_numbers(draw: Draw) -> Numbers:
@@ -248,7 +248,7 @@ stranded = Question(
     learning=True,
 )
 
-# -- 5: follow a redirection -----------------------------------------------------------------------
+# -- 5: follow a MOVED redirect --------------------------------------------------------------------
 
 
 def _router_numbers(draw: Draw) -> Numbers:

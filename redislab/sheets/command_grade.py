@@ -1,4 +1,4 @@
-"""`redislab sheets grade`: from the hand-ins to the table, the feedback and the gradebook."""
+"""`redislab sheets grade`: turn submissions into a grade table, feedback and a gradebook."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ from redislab.sheets.sandbox import Limits
 
 
 def grade_class(options: argparse.Namespace) -> int:
-    """Grade the hand-ins. Everything that can be checked is checked before a notebook runs."""
+    """Grade the submissions. All possible validation happens before any notebook runs."""
     if not options.folder.exists():
         raise ValueError(f"there is no folder or zip file {options.folder}")
     if options.jobs < 1 or options.seconds <= 0:

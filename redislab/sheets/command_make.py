@@ -1,4 +1,4 @@
-"""`redislab sheets list`, `make` and `answers`: what an instructor runs before handing out."""
+"""`redislab sheets list`, `make` and `answers`: the commands for handing out sheets."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def roster_of(options: argparse.Namespace) -> Roster | None:
 
 
 def make(options: argparse.Namespace) -> int:
-    """Write a notebook for each student. Return 1 if an edited one was in the way."""
+    """Write a notebook for each student. Return 1 if an edited notebook was not overwritten."""
     chosen = entry(options.sheet)
     chosen.questions(options.edition)
     roster = roster_of(options)

@@ -1,20 +1,20 @@
-"""Takes configuration files that students have written, so that a lab can run them."""
+"""Convert configuration files written by students into directives that a lab can run."""
 
 from __future__ import annotations
 
 import re
 
-# What belongs to the place where a file is used: that is for the lab to choose.
+# Directives that depend on the host, which the lab sets itself.
 _OF_A_PLACE = frozenset({"port", "bind", "dir", "daemonize", "pidfile", "logfile"})
 # These would make the grader's own process read or create files that a student names.
 _OPENS_FILES = ("include", "aclfile", "unixsocket", "tls-", "loadmodule")
 
 
 def directives(text: str) -> dict[str, str | tuple[str, ...]]:
-    """The lines of a redis.conf or sentinel.conf as a lab takes them.
+    """Parse a redis.conf or sentinel.conf into the `config` mapping of a lab.
 
     Raises:
-        ValueError: A line does not begin with a plain name.
+        ValueError: A line does not start with a plain directive name.
     """
     found: dict[str, list[str]] = {}
     for line in text.lstrip("\ufeff").splitlines():
@@ -22,7 +22,7 @@ def directives(text: str) -> dict[str, str | tuple[str, ...]]:
         word = name.casefold()
         if not word or word.startswith(("#", *_OPENS_FILES)) or word in _OF_A_PLACE:
             continue
-        # Redis would also take a quoted name, or one that another kind of blank ends.
+        # Redis would also accept a quoted name, or one that ends with other whitespace.
         if not re.fullmatch(r"[\w-]+", word):
             raise ValueError(f"{name[:40]!r} is not the name of a directive")
         found.setdefault(word, []).append(rest.strip())
@@ -30,6 +30,6 @@ def directives(text: str) -> dict[str, str | tuple[str, ...]]:
 
 
 def in_a_line(refusal: BaseException) -> str:
-    """Why a program did not start: its own words, without the frame around them."""
+    """Return the last two lines of a startup error as one line, without the banner."""
     lines = [line.strip() for line in str(refusal).splitlines() if line.strip()]
     return " ".join(lines[-2:]).removeprefix(">>> ")

@@ -1,13 +1,13 @@
-"""The drill of sheet 3: a failover by hand, against the clock.
+"""The drill of sheet 3: a timed manual failover.
 
-The student does it with the buttons of a view, and hands in what was done, as lines of text:
+The student uses the buttons of a view and submits the recorded steps as text:
 
     6.2  look
     9.0  promote redis-6380
     9.8  point redis-6380
 
-The times are seconds since the master died. The grader does the same at the same times in a lab of
-the same seed, and looks at what came of it. So steps that were written by hand count, too.
+The times are seconds since the master died. The grader replays the steps at the same times in a lab
+with the same seed and checks the outcome, so handwritten steps count too.
 """
 
 from __future__ import annotations
@@ -26,17 +26,17 @@ from redislab.sheets.seeds import SEED_MAX, Draw
 from redislab.views.byhand import HandView, HandWatch
 
 HAND_SECONDS = 0.4
-"""What a step takes at least: nobody presses buttons faster."""
+"""The minimum duration of a step, because nobody presses buttons faster."""
 
 _STEPS_MAX = 40
 
 
 class Drill(HandView):
-    """The view of a failover by hand, and the answer that comes of it."""
+    """A manual failover view that records the student's steps as an answer."""
 
     @property
     def record(self) -> str:
-        """What was done in the first run, as lines to hand in."""
+        """The steps of the first run, as text to submit."""
         incident = next(iter(self.watch.incidents), None)
         if incident is None or incident.fault is None:
             return "Nothing has happened yet: press 'let the master die'."
@@ -66,7 +66,7 @@ def _stage(numbers: Numbers) -> Drill:
 
 
 def offsets_of(watch: HandWatch) -> dict[str, int]:
-    """How much each living server has, as INFO replication says."""
+    """Return the replication offset of each running server, from INFO replication."""
     return {
         each.name: int(each.info.get("slave_repl_offset", 0))
         for each in watch.lab.snapshot().nodes
@@ -92,13 +92,13 @@ def _drill_trial(numbers: Numbers, answer: str) -> Verdict:
 
 
 def replay(watch: HandWatch, allowed: float, answer: str, *, wrong_replica: float) -> Verdict:
-    """Kill the master, carry out a student's steps, and close the lab.
+    """Kill the master, replay a student's steps, and close the lab.
 
     Args:
-        watch: of a new lab.
-        allowed: the longest acceptable downtime, in seconds.
-        answer: the steps, one per line.
-        wrong_replica: the share of the points if a replica with less data is promoted.
+        watch: The watch of a new lab.
+        allowed: The longest acceptable downtime, in seconds.
+        answer: The steps, one per line.
+        wrong_replica: The share of the points if a replica with less data is promoted.
     """
     lines = re.sub(r"#.*", "", answer.casefold()).replace("\t", " ")
     steps = re.findall(r"^\s*([\d.,]+)\s*s?[ :]+(\w+) *(\S*) *(\S*)", lines, re.MULTILINE)

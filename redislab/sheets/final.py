@@ -1,6 +1,6 @@
-"""The questions of the final sheet, which need more than one chapter.
+"""Questions of the final sheet, each of which draws on several chapters.
 
-`partition` is the one of sheet 3, with other numbers: each sheet has a seed of its own.
+`partition` is the question of sheet 3 with different numbers, since each sheet has its own seed.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from redislab.sheets.sentinel import partition
 from redislab.sheets.wires import run_program
 from redislab.worlds.base import CLIENT, WorldError
 
-# -- 1: from a symptom to its cause ----------------------------------------------------------------
+# -- 1: diagnose an error reply --------------------------------------------------------------------
 
 _CURES = {
     "memory": "Give the server more memory, or a policy that lets it drop keys.",
@@ -45,7 +45,7 @@ def _symptom_numbers(draw: Draw) -> Numbers:
 
 
 def _refusal(cause: str, key: str) -> str:
-    """What redis-cli prints for a write that a server refuses for this cause."""
+    """Return the redis-cli output for a write that a server rejects for this cause."""
     write = f"SET {key} paid"
     if cause == "role":
         with ReplicationLab(replicas=1) as pair:
@@ -85,7 +85,7 @@ symptom = Question(
     solve=_symptom,
 )
 
-# -- 2: what a dead master takes along -------------------------------------------------------------
+# -- 2: writes lost to replication lag -------------------------------------------------------------
 
 
 def _lag_numbers(draw: Draw) -> Numbers:
@@ -101,7 +101,7 @@ def _lag(numbers: Numbers) -> Solved:
     before, rate, downtime = numbers["before"], numbers["rate"], numbers["downtime"]
     with ReplicationLab(replicas=1, seed=numbers["_seed"]) as lab:
         master, heir = lab.nodes.values()
-        lab.run_for(1.5)  # until the master sends what is written
+        lab.run_for(1.5)  # until the master streams writes to the replica
         writer = FixedWriter(lab, master, rate=rate)
         lab.run_for(0.5)
         lab.cut(master, heir)
@@ -135,7 +135,7 @@ lag = Question(
     learning=True,
 )
 
-# -- 3: what is left of a cluster ------------------------------------------------------------------
+# -- 3: unreachable keys in a cluster --------------------------------------------------------------
 
 
 def _unreachable_numbers(draw: Draw) -> Numbers:
@@ -179,7 +179,7 @@ unreachable = Question(
     solve=_unreachable,
 )
 
-# -- 5: mend a program that pays twice -------------------------------------------------------------
+# -- 5: fix a program that pays twice --------------------------------------------------------------
 
 
 def _payments_numbers(draw: Draw) -> Numbers:
@@ -236,7 +236,7 @@ def _payments_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict
 
 
 def members_of(client: redis.Redis, key: str) -> list[str]:
-    """What a key holds, whatever its type; with keys below it, their names."""
+    """Return the members of a collection key, or else the suffixes of keys with that prefix."""
     reader: Any = client
     how: Mapping[str, Callable[[], Any]] = {
         "list": lambda: reader.lrange(key, 0, -1),
@@ -279,7 +279,7 @@ appendfsync always
 
 
 _BEFORE_FAILURES = (27, 11, 8)
-"""How many orders there are before each power failure: not always just after a full second."""
+"""The orders before each power failure, so that failures do not all follow a full second."""
 
 
 def _durable_trial(numbers: Numbers, answer: str) -> Verdict:

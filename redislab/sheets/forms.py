@@ -1,7 +1,7 @@
-"""What an answer looks like: a number, a letter, a text, or a function.
+"""Answer formats: a number, a multiple-choice letter, a text, or a function.
 
-A form reads an answer as students write it ("7,3 s" is a number), and says what is wrong with one
-that it cannot read. Whether the answer is right is not its business.
+A form parses an answer as students write it ("7,3 s" is a number) and explains what is wrong with
+an answer that it cannot parse. It does not decide whether the answer is correct.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ from typing import Any
 from redislab.sheets.quantities import parse_quantity
 
 TEXT_MAX = 100_000
-"""The longest text that is taken, in characters."""
+"""The maximum length of a text answer, in characters."""
 
 
 class FormError(ValueError):
@@ -27,36 +27,36 @@ class FormError(ValueError):
 
 
 class Form(ABC):
-    """The form of an answer."""
+    """The expected format of an answer."""
 
     @abstractmethod
     def read(self, answer: Any) -> Any:
-        """The answer as it is judged.
+        """Parse an answer into the value that is judged.
 
         Raises:
-            FormError: The answer has another form.
+            FormError: The answer has the wrong format.
         """
 
     @property
     @abstractmethod
     def wanted(self) -> str:
-        """What is asked for, in words."""
+        """A description of the expected answer, for messages."""
 
     def show(self, answer: Any) -> str:
-        """An answer in words."""
+        """Format an answer for display."""
         return str(answer)
 
 
 @dataclass(frozen=True)
 class Number(Form):
-    """A number in a unit.
+    """A numeric answer with a unit.
 
     Attributes:
-        unit: "s", "writes" ...
-        within: how far off a right answer may be, in the unit.
-        share: how far off it may be as a share of the right answer; the greater one counts.
-        whole: whether the right answer is a whole number.
-        rounds: whether a fraction is accepted even so, although there is no tolerance.
+        unit: The unit, such as "s" or "writes".
+        within: The absolute tolerance, in the unit.
+        share: The relative tolerance. The larger of the two tolerances applies.
+        whole: Whether the correct answer is a whole number.
+        rounds: Whether to accept a fraction for a whole number even without a tolerance.
     """
 
     unit: str
@@ -67,7 +67,7 @@ class Number(Form):
 
     @property
     def wanted(self) -> str:
-        """What is asked for, in words."""
+        """A description of the expected answer, for messages."""
         return f"a {'whole ' if self._is_exact else ''}number ({self.unit})"
 
     @property
@@ -75,7 +75,7 @@ class Number(Form):
         return self.whole and not (self.within or self.share or self.rounds)
 
     def read(self, answer: Any) -> float:
-        """The number."""
+        """Parse an answer as a number in this form's unit."""
         if isinstance(answer, bytes):  # as redis-py returns it
             answer = answer.decode("utf-8", "replace")
         if isinstance(answer, str):
@@ -104,12 +104,12 @@ class Number(Form):
         return number
 
     def matches(self, answer: float, truth: float) -> bool:
-        """Whether an answer is close enough to the right one."""
+        """Return whether an answer is within the tolerance of the correct value."""
         margin = max(self.within, abs(truth) * self.share)
         return abs(answer - truth) <= margin + 1e-9
 
     def show(self, answer: Any) -> str:
-        """The number with its unit."""
+        """Format the number with its unit."""
         number = float(answer)
         if self.unit == "port":
             return f"port {number:g}"
@@ -119,10 +119,10 @@ class Number(Form):
 
 @dataclass(frozen=True)
 class Choice(Form):
-    """One of some statements, by its letter.
+    """A multiple-choice answer, given by its letter.
 
     Attributes:
-        options: the statements, by the names that the question's code has for them.
+        options: The statements, keyed by the names that the question's code uses.
     """
 
     options: dict[str, str]
@@ -134,7 +134,7 @@ class Choice(Form):
 
     @property
     def wanted(self) -> str:
-        """What is asked for, in words."""
+        """A description of the expected answer, for messages."""
         first, *_, last = self.letters
         return f'a letter from "{first}" to "{last}"'
 
@@ -144,7 +144,7 @@ class Choice(Form):
         return "\n".join(f"- **{a}** {self.options[name]}" for a, name in self.letters.items())
 
     def read(self, answer: Any) -> str:
-        """The name of the option."""
+        """Return the name of the chosen option."""
         if not isinstance(answer, str):
             raise FormError(f"expected {self.wanted}, not {_kind(answer)}")
         word = answer.strip().strip("()[].:*'\"` ").casefold()
@@ -157,7 +157,7 @@ class Choice(Form):
         raise FormError(f"expected {self.wanted}, not {answer[:40]!r}")
 
     def show(self, answer: Any) -> str:
-        """The letter and the statement."""
+        """Format an option as its letter and statement."""
         for letter, name in self.letters.items():
             if name == answer:
                 return f"{letter}: {self.options[name]}"
@@ -166,21 +166,21 @@ class Choice(Form):
 
 @dataclass(frozen=True)
 class Text(Form):
-    """Text of several lines, such as a configuration file.
+    """A multiline text answer, such as a configuration file.
 
     Attributes:
-        what: "a sentinel.conf", for the messages.
+        what: A description for messages, such as "a sentinel.conf".
     """
 
     what: str
 
     @property
     def wanted(self) -> str:
-        """What is asked for, in words."""
+        """A description of the expected answer, for messages."""
         return f"the text of {self.what}"
 
     def read(self, answer: Any) -> str:
-        """The text, without the indentation of its cell and with the line ends of Unix."""
+        """Return the text, dedented and with Unix line endings."""
         if isinstance(answer, bytes):
             answer = answer.decode("utf-8", "replace")
         if isinstance(answer, list | tuple) and all(isinstance(each, str) for each in answer):
@@ -197,21 +197,21 @@ class Text(Form):
 
 @dataclass(frozen=True)
 class Name(Form):
-    """A name that the text of the question has.
+    """An answer that is one of the names in the question's text.
 
     Attributes:
-        what: "a server", for the messages.
+        what: A description for messages, such as "a server".
     """
 
     what: str
 
     @property
     def wanted(self) -> str:
-        """What is asked for, in words."""
+        """A description of the expected answer, for messages."""
         return f"the name of {self.what}"
 
     def read(self, answer: Any) -> str:
-        """The name in lower case."""
+        """Return the name in lowercase."""
         if not isinstance(answer, str) or not answer.strip():
             raise FormError(f"expected {self.wanted}, not {_kind(answer)}")
         return " ".join(answer.casefold().split()).strip(".*'\"` ")
@@ -219,15 +219,15 @@ class Name(Form):
 
 @dataclass(frozen=True)
 class Data(Form):
-    """Bytes, as they go over a connection."""
+    """An answer of raw bytes, as sent over a connection."""
 
     @property
     def wanted(self) -> str:
-        """What is asked for, in words."""
+        """A description of the expected answer, for messages."""
         return "bytes"
 
     def read(self, answer: Any) -> bytes:
-        """The bytes. Text counts as its UTF-8."""
+        """Return the bytes. Text is encoded as UTF-8."""
         if isinstance(answer, str):
             answer = answer.encode("utf-8", "surrogateescape")
         if isinstance(answer, bytearray):
@@ -239,39 +239,39 @@ class Data(Form):
         return answer
 
     def show(self, answer: Any) -> str:
-        """The bytes as Python writes them."""
+        """Format the bytes as a Python literal."""
         return repr(self.read(answer))
 
 
 @dataclass(frozen=True)
 class Program(Form):
-    """A function.
+    """An answer that is a Python function.
 
     Attributes:
-        arguments: what it is called with, for the messages.
+        arguments: The parameter list, for messages.
     """
 
     arguments: str
 
     @property
     def wanted(self) -> str:
-        """What is asked for, in words."""
+        """A description of the expected answer, for messages."""
         return f"a function of ({self.arguments})"
 
     def read(self, answer: Any) -> Callable[..., Any]:
-        """The function."""
+        """Return the answer if it is callable."""
         if not callable(answer):
             raise FormError(f"expected {self.wanted}, not {_kind(answer)}")
         told: Callable[..., Any] = answer
         return told
 
     def show(self, answer: Any) -> str:
-        """The source code of a solution, or the name of a function."""
+        """Return the source code of a solution, or the name of a function."""
         return answer if isinstance(answer, str) else getattr(answer, "__name__", "a function")
 
 
 def _kind(answer: Any) -> str:
-    """What an answer is instead, in words."""
+    """Describe the type of an answer, for error messages."""
     if callable(answer):
         return "a function"
     kinds = {str: "text", dict: "a dictionary", list: "a list", bool: "True or False"}

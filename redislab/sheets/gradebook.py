@@ -59,15 +59,15 @@ def export(
     """Fill in one gradebook item. Points are scaled if the export shows another maximum.
 
     Args:
-        roster: the class list, ideally a fresh export of the platform.
-        item: the name of the gradebook item, such as "Sheet 3".
-        possible: the sheet's maximum.
-        points: by `Student.id`. A student who is missing or has None keeps their cell.
-        column: the column to fill, by heading or number, if it is not named like `item`.
+        roster: The class list, ideally a fresh export from the platform.
+        item: The name of the gradebook item, such as "Sheet 3".
+        possible: The sheet's maximum points.
+        points: The points by `Student.id`. A student who is missing or has None keeps their cell.
+        column: The column to fill, by heading or number, if it is not named like `item`.
 
     Raises:
         ClassListError: The column is missing, ambiguous, or cannot take points. This does not
-            depend on `points`, so a call with none finds it out before any grading.
+            depend on `points`, so a call with no points detects it before any grading.
     """
     draft = _Draft(roster, item, possible, points, column)
     write = {
@@ -82,7 +82,7 @@ def export(
 
 
 class _Draft:
-    """What all formats share: the column to fill, its new cells, and the notes so far."""
+    """The state shared by all formats: the column to fill, its new cells, and the notes so far."""
 
     def __init__(
         self,
@@ -110,7 +110,7 @@ class _Draft:
         )
 
     def grades(self, maximum: float | None = None, *, blank: str = "") -> list[str]:
-        """The column's cell for each student, scaled to the platform's `maximum` if it has one."""
+        """Return each student's cell, scaled to the platform's `maximum` if it has one."""
         factor = maximum / self.possible if maximum and self.possible else 1
         if factor != 1:
             self.notes.append(
@@ -151,12 +151,12 @@ class _Draft:
             self.notes.append(f"{text}: {', '.join(map(str, students))}.")
 
     def without(self, column: int) -> list[Student]:
-        """The students who have nothing in a column."""
+        """Return the students whose cell in a column is blank."""
         pairs = zip(self.roster.students, self.rows, strict=True)
         return [student for student, row in pairs if not row.cell(column)]
 
     def table(self, columns: Sequence[int | None], grades: Sequence[str]) -> list[list[str]]:
-        """The headings and a row for each student. None stands for the column of grades."""
+        """Return the headings and a row per student. None in `columns` is the grade column."""
         keys = set(self.layout.identifiers) - set(self.layout.names)
 
         def cell(row: Row, at: int) -> str:
@@ -174,7 +174,7 @@ class _Draft:
         ]
 
     def identity(self) -> list[int]:
-        """The columns with names and identifiers."""
+        """Return the columns with names and identifiers."""
         return sorted({*self.layout.names, *self.layout.identifiers})
 
 
@@ -289,7 +289,7 @@ def _blackboard(draft: _Draft) -> bytes:
 
 
 def _plain(draft: _Draft) -> bytes:
-    """A table for a spreadsheet, with the separator that the instructor's own list has."""
+    """Return a table for a spreadsheet, with the separator of the instructor's own list."""
     layout, separator = draft.layout, draft.roster.separator
     identity = draft.identity()
     unnamed = {**dict.fromkeys(layout.names, "name"), layout.ids[0]: "student id"}
@@ -307,7 +307,7 @@ def _plain(draft: _Draft) -> bytes:
 
 
 def _grade_column(layout: Layout, item: str, choice: str | None) -> int | None:
-    """The existing column for an item. Only an exact name counts: "Sheet 3 bonus" is another."""
+    """Find an item's column by exact name, so "Sheet 3" does not match "Sheet 3 bonus"."""
     reserved = {*layout.identifiers, *layout.names}
     if layout.format is Format.CANVAS:
         reserved.update(range(layout.under(words("section"))[0] + 1))
@@ -335,7 +335,7 @@ def _grade_column(layout: Layout, item: str, choice: str | None) -> int | None:
 
 
 def _item_names(heading: str, kind: Format) -> set[str]:
-    """The names that a column's item may have, without what the platform adds to them."""
+    """Return the possible item names in a heading, without the platform's decorations."""
     text = unicodedata.normalize("NFKC", heading)
     names = [text]
     if kind is Format.CANVAS:
@@ -352,7 +352,7 @@ def _item_names(heading: str, kind: Format) -> set[str]:
 
 
 def _tokens(name: str) -> str:
-    """A name as it is compared: "sheet03" equals "Sheet 3", and is no part of "Sheet 30"."""
+    """Normalize a name so that "sheet03" equals "Sheet 3" and is not part of "Sheet 30"."""
     parts = re.findall(r"\d+|[^\W\d_]+", name.casefold())
     return f" {' '.join(part.lstrip('0') or '0' for part in parts)} "
 

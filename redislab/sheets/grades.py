@@ -1,4 +1,4 @@
-"""What an instructor gets back: grades for a spreadsheet, and a page for each student."""
+"""Write the grade table for the instructor and a feedback page for each student."""
 
 from __future__ import annotations
 
@@ -19,15 +19,15 @@ HELD = "NEEDS REVIEW"
 
 
 def table(grades: Sequence[Grade], *, separator: str = ",", plain: bool = False) -> str:
-    """The grades as CSV, a row for each student and sheet.
+    """Return the grades as CSV, with a row for each student and sheet.
 
     Args:
-        grades: in the order of the rows.
-        separator: between the cells. With a semicolon, numbers have a decimal comma: a spreadsheet
-            that wants the one also wants the other.
-        plain: Writes all text as it is, for a learning platform. Otherwise text that a spreadsheet
-            would calculate with, or strip of its zeros, is written so that it stays text.
-            It also leaves out the provisional points of a grade that needs review.
+        grades: The grades, in row order.
+        separator: The cell separator. With a semicolon, numbers use a decimal comma, because
+            spreadsheets that expect one also expect the other.
+        plain: Write text unchanged, for a learning platform, and omit the provisional points of a
+            grade that needs review. Otherwise, text that a spreadsheet would evaluate or strip of
+            leading zeros is escaped.
     """
     most = max((len(grade.marks) for grade in grades), default=0)
     point = "," if separator == ";" else "."
@@ -56,7 +56,7 @@ def notes_for_instructor(grade: Grade) -> str:
 
 @dataclass(frozen=True)
 class QuestionResult:
-    """How the class did on one question. The last four fields count students."""
+    """Class statistics for one question. The last four fields count students."""
 
     sheet: str
     number: int
@@ -101,7 +101,7 @@ def question_table(results: Sequence[QuestionResult], *, separator: str = ",") -
 
 
 def as_text(cell: str) -> str:
-    """A cell that a spreadsheet shows as it is, and neither calculates with nor shortens."""
+    """Escape a cell so that a spreadsheet neither evaluates it nor drops digits."""
     text = " ".join(cell.split())
     if re.match(r"[=+\-@]", text) or re.fullmatch(r"0\d+|\d{12,}|\d+[eE]\d+|[\d./-]+", text):
         quoted = text.replace('"', '""')
@@ -121,7 +121,7 @@ def write_pages(grades: Sequence[Grade], folder: Path) -> None:
 
 
 def file_part(student: str) -> str:
-    """A student's number as a part of a file's name, on any system."""
+    """Convert a student ID into a file name component that is valid on any system."""
     part = re.sub(r"[^\w@.+-]+", "-", student).strip(".-")
-    # Two names that differ in other characters only are two files.
+    # The checksum keeps IDs apart that differ only in the replaced characters.
     return part if part == student else f"{part}-{zlib.crc32(student.encode()):08x}".lstrip("-")

@@ -1,10 +1,10 @@
-"""Grade notebooks: what each answer is worth, and why.
+"""Run submitted notebooks and score their answers.
 
-Every student is judged by their own numbers, which come from the course's key and not from what the
-notebook says. So a sheet that somebody else solved is worth what its answers happen to be worth.
+Every student is judged by their own numbers, which come from the course key and not from the
+notebook. So a copied sheet earns points only where its answers happen to match.
 
-The answers come out of a process of their own (`sandbox.py`), `answers.py` picks the one that
-counts, and it is judged in this process, which the notebook cannot reach.
+A separate process (`sandbox.py`) produces the answers and `answers.py` picks the one that counts.
+It is judged in this process, which the notebook cannot reach.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ JUDGE_SECONDS = 60.0
 """The CPU time that the lab may use to judge one answer."""
 
 NEEDS_REVIEW = "Needs review by the instructor"
-"""How a note starts when the points may be too low through no fault of the student's."""
+"""The prefix of a note that says the points may be too low through no fault of the student."""
 
 _PROBLEMS_MAX = 8
 _NOT_GRADED = "This answer could not be graded automatically. Your instructor has to review it."
@@ -250,7 +250,7 @@ class _OutOfTime(SystemExit):
 
 @contextmanager
 def _cpu_limit(seconds: float) -> Iterator[None]:
-    """Raise GraderError when the block has used so much CPU time, where signals allow it."""
+    """Raise `GraderError` if the block exceeds this CPU time, where signals are available."""
     if not hasattr(signal, "setitimer") or threading.current_thread() != threading.main_thread():
         yield
         return

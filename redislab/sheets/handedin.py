@@ -1,8 +1,8 @@
-"""Reads notebooks as they come back from students.
+"""Parse notebooks submitted by students.
 
-They come from Jupyter, Colab, VS Code and Windows, so their encodings, line ends and metadata
-differ. What counts is their code: which sheet and which student it is for stands in the cell that
-makes the `Sheet`, and answers are found by the names of variables, so cells can be anywhere.
+They come from Jupyter, Colab, VS Code and Windows, so their encodings, line endings and metadata
+differ. The code is what matters: the cell that creates the `Sheet` names the sheet and the student,
+and answers are found by variable name, so cells can be in any order.
 """
 
 from __future__ import annotations
@@ -17,10 +17,10 @@ from typing import Any
 from redislab.sheets.notebooks import question_of, text_of
 
 ENDINGS = (".ipynb", ".py", ".txt", ".json")
-"""What is looked at. Some browsers and learning platforms change the ending of a notebook."""
+"""The file extensions to read. Some browsers and platforms change a notebook's extension."""
 
 BYTES_MAX = 50_000_000
-"""The largest file that is read."""
+"""The maximum size of a submitted file."""
 
 
 class UnreadableError(ValueError):
@@ -29,17 +29,17 @@ class UnreadableError(ValueError):
 
 @dataclass(frozen=True)
 class HandedIn:
-    """A notebook as it came back.
+    """A submitted notebook.
 
     Attributes:
-        path: of the file.
-        cells: the texts of its code cells, in order.
-        sheet: the name of the sheet.
-        edition: of the sheet; None if the notebook does not say.
-        student: whose sheet it says it is.
-        seed: where it says that its numbers come from.
-        prose: the texts of its Markdown and raw cells, which may hold an answer by mistake.
-        answer_cells: for each code cell, the question that its metadata name, or "".
+        path: The path of the file.
+        cells: The text of each code cell, in order.
+        sheet: The name of the sheet.
+        edition: The edition of the sheet, or None if the notebook does not name one.
+        student: The student ID that the notebook claims.
+        seed: The seed that the notebook claims.
+        prose: The text of each Markdown and raw cell, which may hold an answer by mistake.
+        answer_cells: For each code cell, the question named in its metadata, or "".
     """
 
     path: Path
@@ -53,7 +53,7 @@ class HandedIn:
 
 
 def files_in(folder: Path) -> Iterator[Path]:
-    """The files of a folder that can be notebooks, in order of their paths."""
+    """Yield the files in a folder that could be notebooks, sorted by path."""
     for path in sorted(folder.rglob("*")):
         hidden = any(part.startswith((".", "__MACOSX")) for part in path.relative_to(folder).parts)
         if path.suffix.lower() in ENDINGS and path.is_file() and not hidden:
@@ -61,10 +61,10 @@ def files_in(folder: Path) -> Iterator[Path]:
 
 
 def read(path: Path) -> HandedIn:
-    """Read a file that was handed in.
+    """Read a submitted file.
 
     Raises:
-        UnreadableError: It is no notebook of a sheet.
+        UnreadableError: The file is not the notebook of a sheet.
     """
     try:
         if path.stat().st_size > BYTES_MAX:
@@ -99,7 +99,7 @@ def read(path: Path) -> HandedIn:
 
 
 def decoded(data: bytes) -> str:
-    """The text of a file, whichever program has saved it."""
+    """Decode a file as UTF-16, UTF-8 or Windows-1252."""
     if not data.strip():
         raise UnreadableError("it is empty")
     for mark, encoding in ((b"\xff\xfe", "utf-16"), (b"\xfe\xff", "utf-16")):
@@ -125,7 +125,7 @@ def _parsed(text: str) -> dict[str, Any]:
 
 
 def _cells_of(notebook: dict[str, Any]) -> Iterator[dict[str, Any]]:
-    """Yield the cells, in today's format and in the one from before 2014."""
+    """Yield the cells, in the current notebook format or the one from before 2014."""
     sheets = notebook.get("worksheets")
     holders = [notebook, *(sheets if isinstance(sheets, list) else [])]
     for holder in holders:
@@ -158,7 +158,7 @@ def _prose(cell: dict[str, Any]) -> str:
 
 
 def _metadata(notebook: Any) -> dict[str, Any]:
-    """What the notebook's metadata say of the sheet, if they are still there."""
+    """Return the sheet, edition, student and seed from the metadata, if present."""
     about = notebook.get("metadata", {}) if isinstance(notebook, dict) else {}
     told = about.get("redislab", {}) if isinstance(about, dict) else {}
     if not isinstance(told, dict):
@@ -168,7 +168,7 @@ def _metadata(notebook: Any) -> dict[str, Any]:
 
 
 def _said_in(cells: list[str]) -> dict[str, str]:
-    """What the code says of the sheet: editors that drop metadata leave it alone."""
+    """Extract the sheet, edition, student and seed from the code; editors may drop metadata."""
     code = "\n".join(cells)
     found = {}
     for name, pattern in (

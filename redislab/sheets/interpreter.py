@@ -1,8 +1,8 @@
-"""Execute a notebook's statements in one namespace, with replacements for what Jupyter provides.
+"""Execute a notebook's statements in one namespace, with replacements for Jupyter features.
 
-IPython is never used, so a grade does not depend on whether it is installed. What the grader cannot
-provide (a missing package, the output of a shell command) is an `Unavailable`, which does no harm
-until a result depends on it.
+IPython is never used, so a grade does not depend on whether it is installed. Anything that the
+grader cannot provide (a missing package, the output of a shell command) becomes an `Unavailable`,
+which is harmless until a result depends on it.
 """
 
 from __future__ import annotations
@@ -24,10 +24,10 @@ class UnavailableError(Exception):
 
 
 class Unavailable:
-    """Accepts any call or attribute, and raises when it is used as a value.
+    """A placeholder that accepts any call or attribute, and raises when used as a value.
 
     Args:
-        what: is missing, such as "the package seaborn".
+        what: A description of the missing thing, such as "the package seaborn".
     """
 
     def __init__(self, what: str) -> None:
@@ -81,13 +81,13 @@ for _name in ("add", "sub", "mul", "truediv", "floordiv", "mod", "pow"):
 
 
 class Interpreter:
-    """The module `__main__` of a notebook. It is also what `get_ipython()` returns there.
+    """The `__main__` module of a notebook, and the object that its `get_ipython()` returns.
 
     Args:
-        statements: all that will be run.
+        statements: All statements that will be run.
 
     Attributes:
-        names: the notebook's globals.
+        names: The notebook's globals.
     """
 
     def __init__(self, statements: Iterable[ast.stmt]) -> None:

@@ -1,7 +1,7 @@
-"""The key of a course: the secret that makes each student's numbers their own.
+"""Load or create the course key, the secret from which each student's numbers are derived.
 
-It is in a file beside the sheets, `course.key`, or on the command line. Whoever has it can make
-everybody's sheet, and without it nothing that was handed out can be graded.
+The key is in the file `course.key` next to the sheets, or on the command line. Anyone who has it
+can generate every student's sheet, and sheets that were handed out cannot be graded without it.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ KEY_FILE = "course.key"
 
 
 class KeyMissingError(ValueError):
-    """There is no key; the message says where it would be."""
+    """The course key is missing or empty; the message says where it was expected."""
 
 
 def key_files(given: str | None) -> list[Path]:
@@ -24,11 +24,12 @@ def key_files(given: str | None) -> list[Path]:
 
 
 def key_of(told: str | None, *, may_make: bool) -> tuple[str, str]:
-    """The key of the course, and what is to be said about it.
+    """Return the course key and a message for the user, which may be empty.
 
     Args:
-        told: the key itself, or a file that has it; None is `course.key` in this folder.
-        may_make: whether to make that file if it is not there.
+        key_or_path: The key itself, or a file that contains it. None means `course.key` in the
+            current folder.
+        may_create: Whether to create `course.key` if it does not exist.
 
     Raises:
         KeyMissingError: There is no key, or it is empty.

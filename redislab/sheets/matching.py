@@ -24,7 +24,7 @@ from redislab.sheets.uploaders import ID_IN_PATH_MIN, Directory, Evidence, Sende
 __all__ = ["ID_IN_PATH_MIN", "VERSIONS_MAX", "full_name", "sort_out"]
 
 VERSIONS_MAX = 10
-"""How many versions of one sheet are graded for a student."""
+"""The maximum number of versions of one sheet that are graded for a student."""
 
 
 def sort_out(
@@ -38,21 +38,21 @@ def sort_out(
     overrides: Overrides | None = None,
     ignore: Collection[Path] = (),
 ) -> Pile:
-    """Find out what was handed in, and by whom.
+    """Collect the submitted files and match them to students.
 
     Args:
-        folder: a folder of any depth, a zip file or a notebook.
-        key: of the course.
-        students: the class; without it, everyone who is named on a sheet.
-        platform: that exported the class list.
-        sheet: the only sheet to grade; None grades all.
-        edition: to grade every notebook as; None trusts the notebooks.
-        overrides: with the files that the instructor has assigned to students.
-        ignore: the instructor's own files and folders.
+        folder: A folder of any depth, a zip file or a notebook.
+        key: The course key.
+        students: The class. By default, everyone who is named on a sheet.
+        platform: The platform that exported the class list.
+        sheet: The only sheet to grade; None grades all.
+        edition: The edition to grade every notebook as; None trusts the notebooks.
+        overrides: The instructor's overrides, which may assign files to students.
+        ignore: The instructor's own files and folders.
 
     Raises:
-        ValueError: The zip file cannot be read, there is no such sheet or edition, or a row of the
-            overrides names no single file.
+        ValueError: The zip file cannot be read, there is no such sheet or edition, or an override
+            does not name exactly one file.
     """
     directory = Directory(students, platform)
     files = collect(folder, directory.names_student, ignore)
@@ -94,11 +94,11 @@ def _with_known_sheet(file: File, edition: int | None) -> File:
 
 @dataclass(frozen=True)
 class _Upload:
-    """A readable sheet, and the clues to whose it is.
+    """A readable sheet and the evidence for whose it is.
 
     Attributes:
-        named: the student whose ID is on the sheet.
-        seeded: the student whose numbers are on the sheet.
+        named: The student whose ID is on the sheet.
+        seeded: The student whose seed is on the sheet.
     """
 
     file: File
@@ -120,7 +120,7 @@ class _Upload:
 
 
 class _Sorter:
-    """Builds a pile from files, which are added one by one."""
+    """Builds a `SubmissionBatch` from files that are added one by one."""
 
     def __init__(
         self,
@@ -176,7 +176,7 @@ class _Sorter:
     def _skip(
         self, file: File, students: Sequence[Student], reason: str, *, lost: bool = False
     ) -> None:
-        """Record a file without a sheet to grade. Whoever sent it gets no automatic zero."""
+        """Record a file that has no sheet to grade. Its sender gets no automatic zero."""
         self.pile.strays[file.name] = reason
         text = f"{file.name} was not graded: {reason}"
         hold: Hold = "if zero" if lost else "if missing"
@@ -283,7 +283,7 @@ class _Sorter:
             what = "their sheet" if student == owner else "the file"
             text = f"conflict: {what} {file.name} was not graded, because {reason}"
             self.pile.flags.append(Flag(student, work.sheet, text, "if missing"))
-        # A genuine sheet for an ID outside the class list is nobody's in this class.
+        # A genuine sheet for an ID outside the class list belongs to no student in this class.
         is_genuine = work.seed != SAMPLE and work.seed == seed_of(
             self.key, work.sheet, work.student
         )

@@ -1,4 +1,4 @@
-"""The questions of sheet 1: one server, its protocol, its memory, and what a measurement says."""
+"""Questions of sheet 1: a single server's protocol, memory use and benchmarks."""
 
 from __future__ import annotations
 
@@ -80,7 +80,7 @@ def _received(numbers: Numbers) -> Solved:
             return int(client.info("stats")["total_net_input_bytes"])
 
         before = so_far()
-        asking = so_far() - before  # the question is a request, too
+        asking = so_far() - before  # INFO is a request too
         lab.exchange(data)
         each = so_far() - before - 2 * asking
     return Solved(
@@ -108,7 +108,7 @@ received = Question(
     learning=True,
 )
 
-# -- 3: foretell memory ----------------------------------------------------------------------------
+# -- 3: predict memory usage -----------------------------------------------------------------------
 
 
 def _memory_numbers(draw: Draw) -> Numbers:
@@ -165,7 +165,7 @@ memory = Question(
     learning=True,
 )
 
-# -- 4: read a report ------------------------------------------------------------------------------
+# -- 4: read a benchmark report --------------------------------------------------------------------
 
 
 def _clients_numbers(draw: Draw) -> Numbers:
@@ -206,7 +206,7 @@ clients = Question(
     solve=_clients,
 )
 
-# -- 5: what a pipeline saves ----------------------------------------------------------------------
+# -- 5: time saved by pipelining -------------------------------------------------------------------
 
 
 def _pipeline_numbers(draw: Draw) -> Numbers:

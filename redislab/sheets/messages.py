@@ -8,10 +8,10 @@ from numbers import Integral, Real
 from typing import Any, BinaryIO
 
 LINE_MAX = 8_000_000
-"""The longest line, in bytes."""
+"""The maximum length of a message line, in bytes."""
 
 ENDLESS = "it seems to be in an endless loop, and was stopped"
-"""How every limit on running time begins its message."""
+"""The start of every message about an exceeded running-time limit."""
 
 Message = dict[str, Any]
 
@@ -29,11 +29,11 @@ class GraderError(Exception):
 
 
 class Wire:
-    """One end of the connection between two processes.
+    """One end of a JSON-lines connection between two processes.
 
     Args:
-        reader: what the other process writes to.
-        writer: what it reads from.
+        reader: The stream that the other process writes to.
+        writer: The stream that the other process reads from.
     """
 
     def __init__(self, reader: BinaryIO, writer: BinaryIO) -> None:
@@ -44,7 +44,7 @@ class Wire:
         """Send a message.
 
         Raises:
-            WireError: The other process is gone.
+            ChannelError: The other process is gone.
         """
         try:
             self._writer.write(json.dumps(message).encode() + b"\n")
@@ -56,7 +56,7 @@ class Wire:
         """Wait for the next message.
 
         Raises:
-            WireError: The other process is gone, or did not send a message.
+            ChannelError: The other process is gone, or did not send a message.
         """
         try:
             message = json.loads(self._reader.readline(LINE_MAX))
@@ -87,7 +87,7 @@ def packed(value: Any, describe: Callable[[Any], Message] = _refuse) -> Any:
 
 
 def unpacked(value: Any, stand_in: Callable[[Message], Any] = _refuse) -> Any:
-    """Reverse `packed`; `stand_in` builds an object from its description."""
+    """Reverse `pack`; `stand_in` builds an object from its description."""
     if isinstance(value, list):
         return [unpacked(each, stand_in) for each in value]
     if isinstance(value, dict):

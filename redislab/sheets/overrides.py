@@ -52,8 +52,8 @@ class Overrides:
     """The rows of an overrides file.
 
     Args:
-        path: of the file.
-        students: the class; empty if there is no class list.
+        path: The CSV file.
+        students: The class; empty if there is no class list.
 
     Raises:
         OverridesError: The file has bad rows.

@@ -1,4 +1,4 @@
-"""A sheet on paper: HTML that prints well, and PDF where Chromium is installed."""
+"""Render a sheet for printing: as HTML, and as PDF if Chromium is installed."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ blockquote { border-left: 3px solid #999; margin-left: 0; padding-left: .8rem }
 """
 _SPACE = '<div class="space"></div>'
 _LINES = 3
-"""How many lines there are to write an answer on, for questions that want no code."""
+"""The number of blank lines for an answer that is not code."""
 
 
 class PrintingError(RuntimeError):
@@ -40,10 +40,10 @@ class PrintingError(RuntimeError):
 
 
 def page(entry: Entry, sheet: Sheet, notebook: Notebook) -> str:
-    """A student's notebook, or the instructor's edition, as a page for print.
+    """Render a student's notebook or the instructor's edition as a printable HTML page.
 
     Raises:
-        PrintingError: The package that reads Markdown is not installed.
+        PrintingError: The Markdown package is not installed.
     """
     try:
         import mistune
@@ -78,15 +78,15 @@ def page(entry: Entry, sheet: Sheet, notebook: Notebook) -> str:
 
 
 def browser() -> str | None:
-    """The program that makes PDFs, if there is one."""
+    """Return the path of a Chromium or Chrome executable, or None."""
     return next((found for name in _BROWSERS if (found := shutil.which(name))), None)
 
 
 def to_pdf(source: Path, target: Path) -> None:
-    """Make a PDF of a page.
+    """Convert an HTML page to PDF.
 
     Raises:
-        PrintingError: Chromium is not installed, or it has failed.
+        PrintingError: Chromium is not installed, or it failed.
     """
     program = browser()
     if program is None:

@@ -1,4 +1,4 @@
-"""Trials that run a student's function against a lab, and what they have in common."""
+"""Shared helpers and trials that run a student's function against a lab."""
 
 from __future__ import annotations
 

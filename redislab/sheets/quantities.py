@@ -37,12 +37,12 @@ def parse_quantity(text: str, unit: str, *, whole: bool) -> float:
     """Return the number in a text, converted to `unit`.
 
     Args:
-        text: one number, with or without a unit.
-        unit: "s", "ms", "bytes", "kB", "GB", "port", or the things that are counted.
-        whole: whether a whole number is expected, so that "1,250" is no decimal fraction.
+        text: One number, with or without a unit.
+        unit: "s", "ms", "bytes", "kB", "GB", "port", or the name of the things counted.
+        whole: Whether a whole number is expected, so that "1,250" is not a decimal fraction.
 
     Raises:
-        ValueError: It is not one number, or its unit measures something else.
+        ValueError: The text is not one number, or its unit measures something else.
     """
     plain = unicodedata.normalize("NFKC", text).replace("\u2212", "-")
     # A calculation before the result, or a remark after it, is not part of the answer.
@@ -51,7 +51,7 @@ def parse_quantity(text: str, unit: str, *, whole: bool) -> float:
     if found is None:
         raise ValueError(f"{text[:40]!r} is not a number")
     factor = _factor(found["words"], unit)
-    # The sheets write 1,250 for a thousand and more. Only in large units could it mean 1.25.
+    # The sheets use a comma as the thousands separator. Only in large units could 1,250 mean 1.25.
     has_thousands = factor == 1 and (whole or unit not in {"s", "GB"})
     digits = _with_decimal_point(found["digits"], has_thousands=has_thousands)
     try:
@@ -73,7 +73,7 @@ def _with_decimal_point(written: str, *, has_thousands: bool) -> str:
 
 
 def _factor(words: str, unit: str) -> float:
-    """Return what the words after a number multiply it by."""
+    """Return the conversion factor for the words that follow a number."""
     first, _, rest = words.strip(" .()").partition(" ")
     if not first:
         return 1.0
@@ -84,10 +84,10 @@ def _factor(words: str, unit: str) -> float:
         if wanted in sizes and word in sizes:
             return sizes[word] / sizes[wanted]
     is_count = wanted not in _SECONDS and wanted not in _BYTES
-    # Before a unit of time or size, a lone letter is too easily a slip for "ms" or "kB".
+    # Before a unit of time or size, a lone letter is likely a typo for "ms" or "kB".
     if word in _MULTIPLIERS and (is_count or unit == "bytes" or len(word) > 1):
         return _MULTIPLIERS[word] * _factor(rest, unit)
-    # What is counted has many names: writes, orders, requests per second.
+    # Accept any name for counted things: writes, orders, requests per second.
     if is_count and word[0].isalpha() and word not in _SECONDS and word not in _BYTES:
         return 1.0
     if unit.endswith(" a second") and first in {"/s", "/sec"}:

@@ -1,16 +1,16 @@
-"""What a question is: numbers from a seed, the right answer from a simulation, and common mistakes.
+"""The `Question` type: numbers from a seed, a simulated solution, and common mistakes.
 
 A question is plain data and up to three plain functions:
 
-- `numbers` draws what the text of the question says;
-- `solve` runs a lab with these numbers and returns the right answer. Nobody writes it down;
-- `trial` judges answers of which many can be right, such as a configuration file: it runs them.
+- `numbers` draws the values in the question's text;
+- `solve` runs a lab with these numbers and returns the correct answer, so it is not hard-coded;
+- `trial` runs and judges an answer that has many correct forms, such as a configuration file.
 
-The words of a question stand in the sheet's notebook, where an instructor can change them.
+The wording of a question is in the sheet's notebook, where an instructor can change it.
 
-**A question never changes once it was handed out**, because sheets that bear its numbers are still
-to be graded. A better one goes into a new edition of its sheet (`catalog.py`). Only two
-things may be corrected in place: the wording of feedback, and a right answer that got no credit.
+**A question never changes once it has been handed out**, because sheets with its numbers may still
+need grading. An improved question goes into a new edition of its sheet (`catalog.py`). Only two
+things may be corrected in place: the wording of feedback, and a correct answer that got no credit.
 """
 
 from __future__ import annotations
@@ -30,8 +30,8 @@ class Mistake:
     """A common wrong answer.
 
     Attributes:
-        answer: what it is for the numbers of this student.
-        words: what it confuses.
+        answer: The wrong value for this student's numbers.
+        words: The feedback that explains the misconception.
     """
 
     answer: Any
@@ -40,16 +40,16 @@ class Mistake:
 
 @dataclass(frozen=True)
 class Solved:
-    """What the simulation says.
+    """The solution of a question, computed by simulation.
 
     Attributes:
-        answer: the right answer; for a question with a `trial` it is not needed.
-        why: what a good answer says.
-        mistakes: common wrong answers.
-        shown: what the text of the question shows of the run, by name.
-        seen: what the run gave, where a rule allows more than one outcome and the answer is in the
-            middle of them. It must be within the question's tolerance.
-        also: other answers that count as right.
+        answer: The correct answer. A question with a `trial` does not need one.
+        why: The explanation of the answer.
+        mistakes: Common wrong answers.
+        shown: Values from the run that appear in the question's text, by name.
+        seen: The value observed in the run, if a rule allows a range of outcomes and `answer` is
+            its midpoint. It must be within the question's tolerance.
+        also: Other answers that count as correct.
     """
 
     answer: Any = None
@@ -62,11 +62,11 @@ class Solved:
 
 @dataclass(frozen=True)
 class Verdict:
-    """How good an answer is.
+    """The score and feedback for an answer.
 
     Attributes:
-        share: of the points, from 0 to 1.
-        words: the reason.
+        share: The fraction of the points earned, from 0 to 1.
+        words: The feedback text.
     """
 
     share: float
@@ -78,15 +78,16 @@ class Question:
     """A question of a sheet.
 
     Attributes:
-        name: of the question, and of the variable that holds the answer.
-        points: for a right answer.
-        minutes: that a student needs.
-        form: of the answer.
-        numbers: draws what the text says. Names that begin with an underscore are not for students.
-        solve: the right answer for some numbers.
-        trial: judges an answer by what the lab does with it.
-        stage: makes a lab with buttons, for a question that is answered by doing.
-        learning: whether `check` says if an answer is right, and not only if it has the right form.
+        name: The name of the question, and of the variable that holds the answer.
+        points: The points for a correct answer.
+        minutes: The time that a student needs.
+        form: The expected format of the answer.
+        numbers: Draws the question's values. Names with a leading underscore are hidden from
+            students.
+        solve: Computes the solution for given numbers.
+        trial: Judges an answer by running it in a lab.
+        stage: Creates an interactive view, for a hands-on question.
+        learning: Whether `check` reveals if an answer is correct, beyond checking its format.
     """
 
     name: str
@@ -103,9 +104,9 @@ class Question:
         """Judge an answer.
 
         Args:
-            numbers: of the student.
-            solved: asks for the right answer; only called where it is needed.
-            answer: as the student gave it; None is a question that was not answered.
+            numbers: The student's numbers.
+            solved: Returns the solution; only called when needed.
+            answer: The answer as the student gave it, or None if unanswered.
         """
         if answer is None:
             return Verdict(0.0, "Not answered.")
@@ -119,7 +120,7 @@ class Question:
 
 
 def compare(form: Form, answer: Any, solved: Solved) -> Verdict:
-    """Hold an answer against the right one and against the common mistakes."""
+    """Compare an answer with the solution and with the common mistakes."""
     if any(matches(form, answer, right) for right in (solved.answer, *solved.also)):
         return Verdict(1.0, f"Right. {solved.why}")
     for mistake in solved.mistakes:

@@ -1,4 +1,4 @@
-"""The data that grading passes along: hand-ins to grade, and the marks and grades they get."""
+"""Data classes for grading: tasks, marks, grades and flags."""
 
 from __future__ import annotations
 
@@ -11,17 +11,17 @@ from redislab.sheets.handedin import HandedIn
 
 @dataclass(frozen=True)
 class Mark:
-    """What one answer is worth.
+    """The score for one question.
 
     Attributes:
-        question: its name.
-        points: for the answer.
-        possible: for a right one.
-        answer: what was answered, in words.
-        words: the reason.
-        right: the right answer, in words.
-        why: what a good answer says.
-        overridden: whether the instructor has set the points.
+        question: The name of the question.
+        points: The points earned.
+        possible: The points for a correct answer.
+        answer: The student's answer, formatted for display.
+        words: The feedback text.
+        right: The correct answer, formatted for display.
+        why: The explanation of the correct answer.
+        overridden: Whether the instructor has set the points.
     """
 
     question: str
@@ -36,19 +36,19 @@ class Mark:
 
 @dataclass(frozen=True)
 class Grade:
-    """What one student gets for one sheet.
+    """One student's grade for one sheet.
 
     Attributes:
-        student: whose grade it is.
-        sheet: the name of the sheet.
-        marks: one for each question; none if nothing was handed in or could be read.
-        possible: the points of the whole sheet.
-        file: what was graded; "" for nothing.
-        notes: shown to the student and the instructor, so they never name another student.
-        remarks: shown to the instructor only.
-        held: whether the grade stays out of the gradebook until the instructor has reviewed it.
-        override: the total that the instructor has set, which replaces the sum of the marks.
-        edition: of the sheet that was graded; None is the newest one.
+        student: The graded student.
+        sheet: The name of the sheet.
+        marks: One mark per question; empty if nothing readable was submitted.
+        possible: The maximum points of the sheet.
+        file: The graded file, or "".
+        notes: Notes for the student and the instructor, which never name another student.
+        remarks: Notes for the instructor only.
+        held: Whether the grade stays out of the gradebook until the instructor has reviewed it.
+        override: A total set by the instructor, which replaces the sum of the marks.
+        edition: The edition that was graded; None means the newest.
     """
 
     student: Student
@@ -64,7 +64,7 @@ class Grade:
 
     @property
     def points(self) -> float:
-        """The total."""
+        """The total points."""
         if self.override is not None:
             return self.override
         return round(sum(mark.points for mark in self.marks), 2)
@@ -77,15 +77,15 @@ class Grade:
 
 @dataclass(frozen=True)
 class Task:
-    """A notebook that is to be graded, and for whom.
+    """A notebook to grade for a student.
 
     Attributes:
-        work: the notebook.
-        student: who gets the points.
-        seed: of that student's numbers.
-        notes: for the student's feedback page.
-        name: of the file inside the hand-in.
-        assigned: whether the instructor assigned the file to the student.
+        work: The submitted notebook.
+        student: The student who gets the points.
+        seed: The seed of that student's numbers.
+        notes: Notes for the student's feedback page.
+        name: The name of the file inside the download.
+        assigned: Whether the instructor assigned the file to the student.
     """
 
     work: HandedIn
@@ -97,19 +97,19 @@ class Task:
 
 
 Hold = Literal["never", "if missing", "if zero", "always"]
-"""When a grade is held for review. "if missing" means that no notebook was graded."""
+"""The condition for holding a grade for review. "if missing" means no notebook was graded."""
 
 
 @dataclass(frozen=True)
 class Flag:
-    """Something that the instructor should know about a student's hand-in.
+    """An issue with a student's submission, reported to the instructor.
 
     Attributes:
-        student: whom it concerns; None if it could be anyone.
-        sheet: which sheet it concerns; "" if it could be any.
-        text: for the instructor. It may name other students.
-        hold: when it keeps the grade out of the gradebook.
-        quiet: whether to report it only if it does that.
+        student: The affected student; None if it could be anyone.
+        sheet: The affected sheet; "" if it could be any.
+        text: The message for the instructor. It may name other students.
+        hold: The condition under which the grade stays out of the gradebook.
+        quiet: Whether to report the issue only if it holds the grade.
     """
 
     student: Student | None
@@ -121,16 +121,16 @@ class Flag:
 
 @dataclass
 class Pile:
-    """What was handed in, sorted.
+    """The submissions of a class, matched to students.
 
     Attributes:
-        tasks: what is to be graded, with every version that a student handed in.
-        strays: the reason for each file that is not graded, by its name inside the hand-in.
-        flags: what to report about single students.
-        warnings: what to report about the class.
-        unmatched: the files that need the instructor to say whose they are.
-        editions: the edition that most of the class has, for each sheet that is graded.
-        error: why nothing should be graded, such as a wrong key; "" if all is well.
+        tasks: The notebooks to grade, including every version that a student submitted.
+        strays: The reason why each remaining file is not graded, by its name inside the download.
+        flags: Issues with individual students.
+        warnings: Issues with the class as a whole.
+        unmatched: The files that the instructor must assign to a student.
+        editions: The most common edition of each graded sheet.
+        error: The reason why nothing should be graded, such as a wrong key, or "".
     """
 
     tasks: list[Task] = field(default_factory=list)

@@ -1,4 +1,4 @@
-"""The questions of sheet 2: replicas, outages, and what is left on the disk."""
+"""Questions of sheet 2: replication, link outages and persistence."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from redislab.sheets.questions import Mistake, Numbers, Question, Solved, Verdic
 from redislab.sheets.seeds import SEED_MAX, Draw
 from redislab.sheets.wires import run_program
 
-# -- 1: foretell an outage -------------------------------------------------------------------------
+# -- 1: predict the resync after an outage ---------------------------------------------------------
 
 _COPIES = {
     "not noticed": "Nothing special: nobody notices the outage.",
@@ -30,7 +30,7 @@ def _broken_numbers(draw: Draw) -> Numbers:
         else draw.whole(1500 * timeout, 2500 * timeout)
     )
     backlog = draw.whole(300, 900) * 1024
-    # Far enough from the border that the second until the replica is back does not matter.
+    # Far enough from the threshold that the second needed to reconnect does not matter.
     fill = draw.whole(30, 60) if wanted == "partial" else draw.whole(160, 300)
     return {
         "timeout": timeout,
@@ -83,7 +83,7 @@ broken = Question(
     solve=_broken,
 )
 
-# -- 2: find a setting -----------------------------------------------------------------------------
+# -- 2: size the backlog ---------------------------------------------------------------------------
 
 
 def _backlog_numbers(draw: Draw) -> Numbers:
@@ -132,7 +132,7 @@ backlog = Question(
     learning=True,
 )
 
-# -- 3: choose the heir ----------------------------------------------------------------------------
+# -- 3: choose the replica to promote --------------------------------------------------------------
 
 
 def _heir_numbers(draw: Draw) -> Numbers:
@@ -146,10 +146,10 @@ def _heir_numbers(draw: Draw) -> Numbers:
 
 
 def _heir(numbers: Numbers) -> Solved:
-    """Two of three replicas lose their cables, one after the other; then the master dies.
+    """Cut off two of three replicas, one after the other, and then kill the master.
 
-    The third has all of the data, and is the only one that notices the death: the others take
-    silence for silence until `repl-timeout` is over.
+    The third replica has all the data and is the only one that notices the failure. The others
+    report their link as up until `repl-timeout` expires.
     """
     with ReplicationLab(replicas=3, seed=numbers["_seed"]) as lab:
         master, *copies = lab.nodes.values()
@@ -251,7 +251,7 @@ waiting = Question(
     learning=True,
 )
 
-# -- 5: back to the moment before an accident ------------------------------------------------------
+# -- 5: truncate the append-only file --------------------------------------------------------------
 
 _LOG = "appendonlydir/appendonly.aof.1.incr.aof"
 
@@ -265,7 +265,7 @@ def _rescue_numbers(draw: Draw) -> Numbers:
 
 
 def _files(numbers: Numbers) -> dict[str, bytes]:
-    """What the disk of the server has after the accident."""
+    """Return the server's files after an accidental FLUSHALL."""
     with SingleLab(config={"appendonly": "yes", "appendfsync": "always"}) as lab:
         client = lab.client()
         for number in range(numbers["invoices"]):
@@ -318,7 +318,7 @@ rescue = Question(
     trial=_rescue_trial,
 )
 
-# -- 6: mend a program -----------------------------------------------------------------------------
+# -- 6: fix a stale read ---------------------------------------------------------------------------
 
 
 def _basket_numbers(draw: Draw) -> Numbers:

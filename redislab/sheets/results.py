@@ -26,10 +26,10 @@ def settle(
     """Return the final grades, by sheet and then in the order of the class list.
 
     Args:
-        pile: what was handed in.
-        graded: a grade for each of its tasks, in any order.
-        students: the class; without it, everyone who is named in the pile.
-        overrides: the instructor's decisions.
+        batch: The matched submissions.
+        graded: A grade for each task of the batch, in any order.
+        students: The class. By default, everyone who is named in the batch.
+        overrides: The instructor's decisions.
     """
     by_file = {each.file: each for each in graded}
     versions: dict[tuple[str, str], list[tuple[Task, Grade]]] = defaultdict(list)
@@ -60,7 +60,7 @@ def settle(
 
 
 def _best(versions: list[tuple[Task, Grade]]) -> Grade:
-    """Pick the best version. Of equal ones, the first by name counts."""
+    """Pick the version with the highest score, breaking ties by file name."""
     ranked = sorted(versions, key=lambda each: (-each[1].points / each[1].possible, each[0].name))
     task, best = ranked[0]
     if len(ranked) == 1:
@@ -102,7 +102,7 @@ def _on_scale(grade: Grade, possible: int) -> Grade:
 
 
 def _with_doubts(grade: Grade, versions: list[tuple[Task, Grade]]) -> Grade:
-    """Hold a grade that the grader doubts in any version, unless an override settles the doubt."""
+    """Hold a grade if any version needs review, unless an override resolves the issue."""
     settled = [f": Question {n} (" for n, mark in enumerate(grade.marks, 1) if mark.overridden]
     doubts = [
         note if task.name == grade.file else f"{task.name}: {note}"

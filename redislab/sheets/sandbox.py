@@ -1,7 +1,7 @@
-"""Run a handed-in notebook in a process of its own, and collect the values of its answers.
+"""Run a submitted notebook in a separate process, and collect the values of its answers.
 
-A statement that hangs or ends the process costs only what it would have computed: the notebook is
-run again without it. The process stays while the answers are judged, because some are functions.
+A statement that hangs or kills the process costs only its own result, because the notebook is run
+again without it. The process stays alive while the answers are judged, since some are functions.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from redislab.sheets.messages import ENDLESS, GraderError, Message, Wire, WireEr
 from redislab.sheets.wires import RemoteFunction
 
 TRIES = 8
-"""How often a notebook is started, each time without the statement that ended it before."""
+"""The maximum number of runs of a notebook. Each skips the statement that ended the last one."""
 
 _VALUES_MAX = 200
 _MALFORMED = (WireError, KeyError, IndexError, TypeError, ValueError)
@@ -32,14 +32,14 @@ _MALFORMED = (WireError, KeyError, IndexError, TypeError, ValueError)
 
 @dataclass(frozen=True)
 class Limits:
-    """What a notebook may use.
+    """The resource limits of a notebook.
 
     Attributes:
-        seconds: of real time without any progress. Only this limit depends on how busy the machine
-            is, so reaching it asks the instructor for a review.
-        cpu_seconds: of CPU time, for the whole notebook.
-        cell_seconds: of CPU time, for one cell or one call of a function.
-        memory_bytes: of address space.
+        seconds: Wall-clock time without any progress. Only this limit depends on the machine's
+            load, so exceeding it flags the grade for review.
+        cpu_seconds: CPU time for the whole notebook.
+        cell_seconds: CPU time for one cell or one call of a function.
+        memory_bytes: The size of the address space.
     """
 
     seconds: float = 300.0
@@ -53,7 +53,7 @@ class Strange:
     """An answer that is neither plain data nor a function.
 
     Attributes:
-        kind: the name of its type.
+        kind: The name of the answer's type.
     """
 
     kind: str
@@ -64,11 +64,11 @@ class Value:
     """A value that the variable of a question had while the notebook ran.
 
     Attributes:
-        answer: plain data, a `Function`, or a `Strange`.
-        cell: the index of the cell that set it. Markdown and raw cells come after the code cells.
-        is_starter: whether the sheet's own, unchanged code set it.
-        is_leftover: whether it is what a finished `for` loop left in its variable.
-        is_recovered: whether only `Sandbox.recover` reached it.
+        answer: Plain data, a `Function`, or an `UnsupportedValue`.
+        cell: The index of the cell that set it. Markdown and raw cells come after the code cells.
+        is_starter: Whether the sheet's unchanged starter code set it.
+        is_leftover: Whether a finished `for` loop left it in the loop variable.
+        is_recovered: Whether only `Sandbox.recover` reached it.
     """
 
     answer: Any
@@ -80,11 +80,12 @@ class Value:
 
 @dataclass(frozen=True)
 class Problem:
-    """Why a cell failed.
+    """The reason why a cell failed.
 
     Attributes:
-        text: the reason.
-        is_ours: whether the grader's environment caused it, so that it may work for the student.
+        text: The error message.
+        is_environment_error: Whether the grader's environment caused the failure, so the cell may
+            work for the student.
     """
 
     text: str
@@ -92,13 +93,13 @@ class Problem:
 
 
 class Function(RemoteFunction):
-    """A function of the notebook.
+    """A function defined in the notebook, callable from the grader.
 
     Attributes:
-        code: its source.
-        overwritten: the globals it uses that a later cell reused; known after a call.
-        restore: whether calls first undo that.
-        problem: what went wrong in its last call.
+        code: The source code.
+        overwritten: The function's globals that a later cell rebound; known after a call.
+        restore: Whether to restore those globals before a call.
+        problem: The error message of the last call, or None.
     """
 
     def __init__(self, sandbox: Sandbox, key: str, code: str) -> None:
@@ -110,17 +111,17 @@ class Function(RemoteFunction):
         self.problem: str | None = None
 
     def __call__(self, order: Message, handle: Callable[[Message], Message]) -> str | None:
-        """Run it in the notebook's process; return what went wrong, if anything."""
+        """Run the function in the notebook's process, and return an error message or None."""
         self.problem = self._sandbox.call(self, order, handle)
         return self.problem
 
 
 class Sandbox:
-    """The process of one notebook, which is started again when it has ended. Use `running`.
+    """The process of one notebook, restarted if it dies. Create it with `running`.
 
     Attributes:
-        values: by question, in the order in which they were set.
-        problems: by the index of the cell.
+        values: The values of each question's variable, in the order in which they were set.
+        problems: The failures, by cell index.
     """
 
     def __init__(self, order: Message, limits: Limits, folder: str) -> None:
@@ -141,7 +142,7 @@ class Sandbox:
         """Run the notebook.
 
         Raises:
-            GraderError: Its process does not start, or ends again and again.
+            GraderError: The process does not start, or keeps dying.
         """
         for _ in range(TRIES):
             self._launch()
@@ -177,7 +178,7 @@ class Sandbox:
     def call(
         self, function: Function, order: Message, handle: Callable[[Message], Message]
     ) -> str | None:
-        """Run a function, and serve its requests; return what went wrong, if anything.
+        """Run a function and serve its requests. Return an error message or None.
 
         Raises:
             GraderError: The process ended for a reason that may not be the student's fault.
@@ -293,7 +294,7 @@ class Sandbox:
         return message["value"]
 
     def _why_ended(self) -> Problem:
-        """End the process if it is still there, and say why the connection to it broke."""
+        """Stop the process if it is still running, and explain why the connection broke."""
         process, limits = self._process, self._limits
         assert process is not None, "it was started"
         # A process that is exiting has its status already. One that sent garbage is still running.
@@ -320,13 +321,13 @@ class Sandbox:
 def running(
     work: HandedIn, starters: Mapping[str, str], limits: Limits, private: Sequence[Path] = ()
 ) -> Iterator[Sandbox]:
-    """Run a notebook, and keep its process until the end of the block.
+    """Run a notebook, and keep its process alive until the end of the block.
 
     Args:
-        work: the notebook.
-        starters: for each question, the code that its answer cell was handed out with.
-        limits: what it may use.
-        private: files and folders that it may not open.
+        work: The submitted notebook.
+        starters: The starter code of each question's answer cell.
+        limits: The resource limits.
+        private: Files and folders that the notebook may not open.
 
     Raises:
         GraderError: The notebook could not be run.

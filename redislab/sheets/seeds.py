@@ -1,8 +1,8 @@
-"""Where a student's numbers come from: the course's key, the sheet, and the student.
+"""Derive a student's seed and numbers from the course key, the sheet and the student ID.
 
-The same three always give the same seed, and without the key nobody can tell another one's. All
-numbers are drawn from the seed with SHA-256, and not with `random`, whose draws may change with the
-version of Python: a sheet must be the same when it is graded a year later.
+The same three inputs always give the same seed, and nobody can compute a seed without the key. All
+numbers are drawn from the seed with SHA-256 rather than `random`, whose output may change between
+Python versions: a sheet must be the same when it is graded a year later.
 """
 
 from __future__ import annotations
@@ -16,19 +16,19 @@ from typing import TypeVar
 T = TypeVar("T")
 
 SAMPLE = "sample"
-"""The student of the notebooks in git, and the seed of that student."""
+"""The ID and the seed of the sample student in the source notebooks."""
 
 PRACTICE_PREFIX = "practice-"
-"""How the seed of a practice sheet begins. It is random, and comes from no course key."""
+"""The prefix of a practice sheet's seed, which is random and not derived from a course key."""
 
 SEED_MAX = 2**31 - 1
-"""The greatest seed of a lab."""
+"""The largest seed of a lab."""
 
 
 def plain_id(student: str) -> str:
-    """A student's number as it is compared: one number, however it was typed or exported.
+    """Normalize a student ID for comparison, however it was typed or exported.
 
-    Spaces, letter case and full-width digits make no difference. Nor do the zeros in front of a
+    Spaces, letter case and full-width digits make no difference. Neither do the leading zeros of a
     number, because spreadsheets drop them.
     """
     text = "".join(unicodedata.normalize("NFKC", student).split()).casefold()
@@ -36,7 +36,7 @@ def plain_id(student: str) -> str:
 
 
 def seed_of(key: str, sheet: str, student: str) -> str:
-    """The seed of a student's sheet: 32 hexadecimal digits."""
+    """Return the seed of a student's sheet, as 32 hexadecimal digits."""
     if plain_id(student) == SAMPLE:
         return SAMPLE
     told = f"{sheet}/{plain_id(student)}".encode()
@@ -44,12 +44,12 @@ def seed_of(key: str, sheet: str, student: str) -> str:
 
 
 class Draw:
-    """Draws the numbers of one question.
+    """A deterministic random source for the numbers of one question.
 
     Args:
-        seed: of the student's sheet.
-        question: the name of the question. Each has draws of its own, so that a change of one
-            question leaves the numbers of the others alone.
+        seed: The seed of the student's sheet.
+        question: The name of the question. Each question has its own stream, so changing one does
+            not affect the numbers of the others.
     """
 
     def __init__(self, seed: str, question: str) -> None:
@@ -57,7 +57,7 @@ class Draw:
         self._count = 0
 
     def whole(self, low: int, high: int, step: int = 1) -> int:
-        """A whole number from `low` to `high`, both included, in steps."""
+        """Draw an integer from `low` to `high` inclusive, in increments of `step`."""
         self._count += 1
         drawn = hashlib.sha256(f"{self._origin}/{self._count}".encode()).digest()
         return low + step * (int.from_bytes(drawn) % ((high - low) // step + 1))
@@ -70,15 +70,15 @@ class Draw:
         return (low << self.whole(0, doublings - 1)) * self.whole(1000, 1999) // 1000
 
     def pick(self, things: Sequence[T]) -> T:
-        """One of several things."""
+        """Draw one of the items."""
         return things[self.whole(0, len(things) - 1)]
 
     def moment(self) -> str:
-        """A time of the day, such as 09:41:07."""
+        """Draw a time of day, such as 09:41:07."""
         minutes, seconds = divmod(self.whole(0, 86_399), 60)
         return f"{minutes // 60:02}:{minutes % 60:02}:{seconds:02}"
 
     def shuffled(self, things: Sequence[T]) -> list[T]:
-        """All of them, in an order of their own."""
+        """Return the items in random order."""
         left = list(things)
         return [left.pop(self.whole(0, len(left) - 1)) for _ in things]

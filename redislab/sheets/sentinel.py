@@ -1,7 +1,7 @@
-"""The questions of sheet 3: failovers by Sentinel.
+"""Questions of sheet 3: Sentinel failover.
 
-What the answers follow from is in lessons 3.1 to 3.4. Each `solve` and `trial` runs some virtual
-seconds of a lab, a few tenths of a second of work.
+Lessons 3.1 to 3.4 cover the material. Each `solve` and `trial` runs a lab for several virtual
+seconds, which takes a few tenths of a second.
 """
 
 from __future__ import annotations
@@ -92,7 +92,7 @@ died = Question(
 )
 
 
-# -- 2: foretell a partition -----------------------------------------------------------------------
+# -- 2: predict the outcome of a partition ---------------------------------------------------------
 
 _OUTCOMES = {
     "promoted": "They elect a leader, and it promotes a replica.",
@@ -104,7 +104,7 @@ _OUTCOMES = {
 
 def _partition_numbers(draw: Draw) -> Numbers:
     sentinels = draw.pick((4, 5, 6))
-    # All four outcomes are as frequent as can be: the outcome is drawn first, then a way to it.
+    # To make all four outcomes equally likely, draw the outcome first and then a setup for it.
     majority = sentinels // 2 + 1
     wanted = draw.pick(tuple(_OUTCOMES))
     if wanted in {"promoted", "no replica"}:
@@ -194,7 +194,7 @@ partition = Question(
 )
 
 
-# -- 3: predict with a tolerance -------------------------------------------------------------------
+# -- 3: count the writes that an isolated master acknowledges --------------------------------------
 
 
 def _acknowledged_numbers(draw: Draw) -> Numbers:
@@ -245,7 +245,7 @@ acknowledged = Question(
 )
 
 
-# -- 4: find a setting -----------------------------------------------------------------------------
+# -- 4: choose down-after-milliseconds -------------------------------------------------------------
 
 
 def _patience_numbers(draw: Draw) -> Numbers:
@@ -315,10 +315,10 @@ patience = Question(
 )
 
 
-# -- 5: mend a program -----------------------------------------------------------------------------
+# -- 5: fix a client to survive a failover ---------------------------------------------------------
 
 _ASKED_MAX = 300
-"""How often a program can ask for the master and connect: more is no patience, but a loop."""
+"""The number of master lookups after which a program counts as an endless loop."""
 
 
 def _survivor_numbers(draw: Draw) -> Numbers:
@@ -350,10 +350,10 @@ def survivor(orders, ask_sentinel, connect):
 
 
 def _survivor_trial(numbers: Numbers, program: Callable[..., object]) -> Verdict:
-    """Give the better of two trials: the first one fails some correct programs.
+    """Return the better of two trials, because the first one fails some correct programs.
 
-    It has a single replica, so `WAIT 1` never succeeds after the failover, and it stops a loop that
-    retries without sleeping.
+    The first trial has a single replica, so `WAIT 1` never succeeds after the failover, and it
+    stops a loop that retries without sleeping.
     """
     first = _survivor_with_one_replica(numbers, program)
     if first.share < 1 and (second := survivor_trial(numbers, program)).share == 1:
@@ -443,7 +443,7 @@ def _watcher_trial(numbers: Numbers, answer: str) -> Verdict:
         heir = lab.client(replica, at=OBSERVER, password=password)
 
         def promoted(seconds: float) -> float:
-            """Let time pass until the replica is a master; returns how long that took."""
+            """Run the lab until the replica is a master or time is up; return the elapsed time."""
             begun = lab.now
             while lab.now < begun + seconds:
                 if heir.role()[0] == b"master":

@@ -1,4 +1,4 @@
-"""The questions of sheet 5: which server has a key, and what happens when the servers change."""
+"""Questions of sheet 5: key placement, consistent hashing and the sharding proxy."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from redislab.worlds.proxies import CLIENT_OPTIONS
 
 PLACES = ("amber", "basil", "cedar", "dahlia", "elder", "fennel", "ginger", "hazel")
 
-# -- 1 and 2: one more server ----------------------------------------------------------------------
+# -- 1 and 2: add a server -------------------------------------------------------------------------
 
 
 def _more_numbers(draw: Draw) -> Numbers:
@@ -93,12 +93,12 @@ joined = Question(
     learning=True,
 )
 
-# -- 3 and 4: read a circle ------------------------------------------------------------------------
+# -- 3 and 4: read a hash ring ---------------------------------------------------------------------
 
 
 def _circle_numbers(draw: Draw) -> Numbers:
     names = draw.shuffled(PLACES)[:5]
-    # One point in each fifth of the circle, and none of them close to the next one.
+    # One point in each fifth of the ring, none of them close to the next.
     places = [(at * 200 + draw.whole(20, 150)) / 1000 for at in range(5)]
     return {
         "circle": "\n".join(
@@ -221,7 +221,7 @@ ejected = Question(
     learning=True,
 )
 
-# Users whose numbers differ in more than the last digit: some hashes are bad at those.
+# The gap between user IDs. Some hashes do badly on keys that differ only in the last digit.
 _STRIDE = 7919
 
 # -- 6: write nutcracker.yml -----------------------------------------------------------------------

@@ -1,4 +1,4 @@
-"""A student's sheet: the object that a sheet's notebook holds in its hands."""
+"""The `Sheet` object that a student's notebook uses to check and grade answers."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ from redislab.sheets.questions import Question, Solved, Verdict
 from redislab.sheets.seeds import SAMPLE, Draw
 
 IS_GRADING = False
-"""Whether a grader runs the notebook. Then `check` leaves the judging to it, and saves the time."""
+"""Whether the grader is running the notebook. If so, `check` skips judging to save time."""
 
 
 @contextmanager
@@ -40,12 +40,12 @@ def _without_stderr() -> Iterator[None]:
 
 @dataclass(frozen=True)
 class Note:
-    """What `check` says of an answer.
+    """The result of `Sheet.check`.
 
     Attributes:
-        question: the name of the question.
+        question: The name of the question.
         state: "not answered", "wrong form", "noted" (it can be graded), "right", or "wrong".
-        words: the reason.
+        words: The feedback text.
     """
 
     question: str
@@ -64,16 +64,16 @@ class Note:
 
 
 class Sheet:
-    """A sheet with the numbers of one student.
+    """An exercise sheet with the numbers of one student.
 
         sheet = Sheet("3", student="4711", seed="5b0c...")
         sheet.check("died", 7.4)
 
     Args:
-        name: Which sheet.
-        student: Whose it is.
-        seed: What the numbers come from. `redislab sheets make` writes it into the notebook.
-        edition: Which questions it has. None means the newest ones.
+        name: The name of the sheet.
+        student: The student's ID.
+        seed: The seed of the numbers. `redislab sheets make` writes it into the notebook.
+        edition: The edition of the questions. None means the newest.
 
     Raises:
         ValueError: There is no such sheet, or this version of redislab does not know the edition.
@@ -98,7 +98,7 @@ class Sheet:
         )
 
     def question(self, name: str) -> Question:
-        """A question by its name.
+        """Return a question by name.
 
         Raises:
             KeyError: The sheet has no such question.
@@ -109,29 +109,29 @@ class Sheet:
         return self.questions[name]
 
     def numbers(self, name: str) -> dict[str, Any]:
-        """The numbers of a question, those included that its text does not show."""
+        """Return the numbers of a question, including those that its text does not show."""
         if name not in self._numbers:
             question = self.question(name)
             self._numbers[name] = dict(question.numbers(Draw(self.seed, question.name)))
         return self._numbers[name]
 
     def solved(self, name: str) -> Solved:
-        """What the simulation says about a question."""
+        """Return the solution of a question, running its simulation on first use."""
         if name not in self._solved:
             with _without_stderr():
                 self._solved[name] = self.question(name).solve(self.numbers(name))
         return self._solved[name]
 
     def given(self, name: str) -> SimpleNamespace:
-        """The numbers of a question as its text gives them, to calculate with."""
+        """Return the numbers given in a question's text, for use in calculations."""
         told = {**self.numbers(name), **self.solved(name).shown}
         return SimpleNamespace(**{k: v for k, v in told.items() if not k.startswith("_")})
 
     def stage(self, name: str) -> Any:
-        """A lab with buttons, for a question that is answered by doing something.
+        """Create the interactive view for a hands-on question.
 
         Raises:
-            ValueError: The question has none.
+            ValueError: The question has no interactive lab.
         """
         make = self.question(name).stage
         if make is None:
@@ -139,7 +139,7 @@ class Sheet:
         return make(self.numbers(name))
 
     def text(self, question: str, name: str) -> str:
-        """What the text of a question shows under a name."""
+        """Format the value of a named placeholder in a question's text."""
         asked = self.question(question)
         if name in {"points", "minutes"}:
             return str(getattr(asked, name))
@@ -148,11 +148,11 @@ class Sheet:
         numbers = self.numbers(question)
         value = numbers[name] if name in numbers else self.solved(question).shown[name]
         if isinstance(value, int) and value >= 10_000 and not name.endswith(("_ms", "port")):
-            return f"{value:,}"  # but settings stand as one writes them
+            return f"{value:,}"  # settings keep their config syntax
         return ", ".join(map(str, value)) if isinstance(value, list | tuple) else str(value)
 
     def judge(self, name: str, answer: Any) -> Verdict:
-        """How good an answer is, and why."""
+        """Return the score and feedback for an answer."""
         question = self.question(name)
         with _without_stderr():
             return question.judge(self.numbers(name), lambda: self.solved(name), answer)
@@ -165,7 +165,7 @@ class Sheet:
         return verdict
 
     def check(self, name: str, answer: Any) -> Note:
-        """Say whether an answer has the right form. Where you learn, also say if it is right."""
+        """Check an answer's format and, if `Question.learning` is set, its correctness."""
         question = self.question(name)
         if answer is None:
             return Note(name, "not answered", f"The answer should be {question.form.wanted}.")
@@ -180,7 +180,7 @@ class Sheet:
         return Note(name, state, verdict.words.removeprefix("Right. "))
 
     def grade(self, name: str, answer: Any) -> float:
-        """The points for an answer; prints the reason. nbgrader takes them from the cell."""
+        """Print the feedback for an answer and return its points, which nbgrader reads."""
         if IS_GRADING:
             return 0.0
         verdict = self._judge_in_cell(name, answer)

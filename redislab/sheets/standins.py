@@ -1,4 +1,4 @@
-"""The student's side of `wires.run_program`: stand-ins for the trial's objects and its clock.
+"""The student's side of `function_host.run_program`: stand-ins for lab objects and the clock.
 
 A client is a stock `redis.Redis` whose socket forwards bytes to the lab. So every method, pipeline,
 exception class and return type is redis-py's own. Nothing here needs threads or signals.
@@ -43,9 +43,9 @@ CLIENT_OPTIONS = (
 """The options that a stand-in copies from the trial's client."""
 
 LINES_MAX = 5_000_000
-"""The lines of a student's own code that one call may execute."""
+"""The maximum number of lines of a student's own code that one call may execute."""
 
-# A loop that only watches the clock must see it move: so many reads take so long.
+# A loop that only polls the clock must see it advance, by _SPIN_SECONDS every _SPIN_READS reads.
 _SPIN_READS = 200
 _SPIN_SECONDS = 0.02
 _CHUNK_BYTES = 500_000
@@ -57,12 +57,12 @@ _SELF_JUMP = bytes((dis.opmap["JUMP_BACKWARD"], 1))
 def call(
     function: Callable[..., Any], order: Message, send: Callable[[Message], Message]
 ) -> str | None:
-    """Call a student's function; return what went wrong, or None if it returned.
+    """Call a student's function, and return an error message or None.
 
     Args:
-        function: the student's.
-        order: from `Host.order`.
-        send: takes a request to the host, and returns its reply.
+        function: The student's function.
+        order: The message from `Host.start_message`, with the arguments and the current time.
+        send: Sends a request to the host and returns the reply.
     """
     namespace = getattr(function, "__globals__", {})
     run = _Run(send, order["now"], namespace)
@@ -208,7 +208,7 @@ def _error_class(name: str) -> type[BaseException]:
 
 
 class _Driver:
-    """What redis-py's retries, locks and subscriptions need of the simulation's driver and loop."""
+    """The subset of the simulation's driver and loop that redis-py's blocking calls need."""
 
     patience_seconds = math.inf  # the host enforces the limit
     one_thread = SimpleNamespace(note_use=lambda: None)
@@ -260,7 +260,7 @@ class _Socket:
             self._run.ask("send", self._number, self._timeout, data[start : start + _CHUNK_BYTES])
 
     def shutdown(self, how: int) -> None:
-        """Leave it to `close`."""
+        """Do nothing; `close` ends the connection."""
 
     def close(self) -> None:
         self._run.closed.append(self._number)
@@ -284,10 +284,10 @@ def names_used(code: CodeType) -> Iterator[str]:
 
 
 def _rebind_captured(function: Any, namespace: dict[str, Any]) -> None:
-    """Put the functions of `time` on the clock where `use_clock`, which sees only globals, can't.
+    """Redirect captured `time` functions to the lab's clock; `use_clock` patches only globals.
 
-    That is in default arguments, closures, partials, attributes and containers that the function
-    can reach. The replacements stay, since they use the real clock outside `use_clock`.
+    This covers default arguments, closures, partials, attributes and containers that the function
+    can reach. The replacements are not undone, since they use the real clock outside `use_clock`.
     """
     pending, seen = [function], {id(function)}
 
@@ -306,7 +306,7 @@ def _rebind_captured(function: Any, namespace: dict[str, Any]) -> None:
             if (new := swapped(value)) is not value:
                 store(key, new)
 
-    for thing in pending:  # grows on the way
+    for thing in pending:  # grows during the loop
         kind = type(thing)
         if kind is FunctionType:
             for cell in thing.__closure__ or ():

@@ -23,7 +23,7 @@ from redislab.sheets.classlist import Student
 from redislab.sheets.seeds import plain_id
 
 ID_IN_PATH_MIN = 4
-"""How long a student's ID must be to be looked for in the names of files."""
+"""The minimum length of a student ID that is searched for in file names."""
 
 _PATTERNS = {
     "Moodle": re.compile(r"(?P<name>.*?)_(?P<account>\d+)_assignsubmission_"),
@@ -39,13 +39,13 @@ _ANONYMOUS = {"", "participant", "anon", "anonymous"}
 
 @dataclass(frozen=True)
 class Uploader:
-    """What a platform's file name says.
+    """The uploader details encoded in a platform's file name.
 
     Attributes:
         platform: "Moodle", "Canvas" or "Blackboard".
-        name: of the person; "" if the platform gives none.
-        account: the platform's number, or Blackboard's "assignment_username".
-        download: the path of the folder or zip file that the platform made.
+        name: The person's name, or "" if the platform gives none.
+        account: The platform's user number, or Blackboard's "assignment_username".
+        download: The path of the folder or zip file that the platform created.
     """
 
     platform: str
@@ -81,22 +81,22 @@ class Evidence(IntEnum):
     """How well a file's name identifies a student. Stronger evidence is greater."""
 
     OUTSIDER = 0
-    """It names someone who is not in the class list."""
+    """The file name identifies someone who is not in the class list."""
     NONE = 1
-    """It names nobody, or several students, so only the sheet can say whose it is."""
+    """The file name identifies no student or several, so only the sheet shows whose it is."""
     NAME = 2
     ACCOUNT = 3
 
 
 @dataclass(frozen=True)
 class Sender:
-    """Who handed in a file, as far as its name shows.
+    """The student who submitted a file, as far as the file's name shows.
 
     Attributes:
-        evidence: how sure that is.
-        students: who it can be: one student, several of the same name, or none.
-        account: tells a platform's uploaders apart; "" if no platform named the file.
-        label: the uploader, for messages.
+        evidence: The strength of the identification.
+        students: The candidates: one student, several with the same name, or none.
+        account: A unique key for the uploader on the platform; "" if no platform named the file.
+        label: A description of the uploader, for messages.
     """
 
     evidence: Evidence = Evidence.NONE

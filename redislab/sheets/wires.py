@@ -39,19 +39,19 @@ SECONDS_MAX = 300.0
 """The simulated seconds that one call of a student's function may take."""
 
 REQUESTS_MAX = 30_000
-"""The requests that one call may make. A Redis command takes about three."""
+"""The maximum number of requests in one call. A Redis command takes about three."""
 
 FAILURE_SECONDS = 0.05
 """The simulated time that a network error takes, so that a retry loop moves the clock."""
 
-# What uses the grader's memory counts as several requests.
+# Requests that use the grader's memory count as several.
 _CLIENT_COST = 10
 _BYTES_PER_REQUEST = 2000
 
-# So does an EnoughError of the trial's, since only a bare `except:` asks again after one.
+# So does a trial's LimitExceededError, since only a bare `except:` continues after one.
 _IGNORED_STOP_COST = 30
 
-# What a trial's function raises when a student calls it with the wrong arguments.
+# Errors that a trial's function raises when a student passes the wrong arguments.
 _CALLER_ERRORS = (TypeError, ValueError, LookupError, AttributeError)
 
 
@@ -60,7 +60,7 @@ class RemoteFunction(ABC):
 
     @abstractmethod
     def __call__(self, order: Message, handle: Callable[[Message], Message]) -> str | None:
-        """Run `standins.call` over there, and return its result."""
+        """Run `standins.call` in the other process, and return its result."""
 
 
 def run_program(
@@ -72,15 +72,15 @@ def run_program(
     """Run a student's function on the lab's clock.
 
     Args:
-        program: the function.
-        arguments: plain data, functions, iterators, and blocking clients of a simulated lab. The
-            functions and iterators may return the same.
-        sleep: lets simulated time pass, usually `lab.run_for`.
-        now: reads the simulated clock. The default is the clock of the lab that `sleep` is a
-            method of. Without one, time passes only in sleeps and in clients.
+        program: The student's function.
+        arguments: Plain data, functions, iterators, and blocking clients of a simulated lab. The
+            functions and iterators may return the same kinds of values.
+        sleep: Advances simulated time, usually `lab.run_for`.
+        now: Reads the simulated clock. The default is the clock of the lab that `sleep` is a method
+            of. Without one, time passes only in sleeps and in clients.
 
     Raises:
-        RuntimeError: The function failed or had to be stopped; the message says how.
+        RuntimeError: The function failed or had to be stopped; the message has the details.
         GraderError: The lab failed.
     """
     host = Host(sleep, now)
@@ -102,8 +102,8 @@ class Host:
     """Serves the requests of one call of a student's function.
 
     Attributes:
-        stopped: why the function has to stop; empty while it may continue.
-        failure: what went wrong in the lab, if anything.
+        stopped: The reason why the function must stop; empty while it may continue.
+        failure: The exception that the lab raised, if any.
     """
 
     def __init__(self, sleep: Callable[[float], None], now: Callable[[], float] | None) -> None:

@@ -1,4 +1,4 @@
-"""What the tests of the configuration share: programs with a file, and CONFIG GET's reply."""
+"""Helpers for configuration tests: start a server from a file, and parse CONFIG GET replies."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def real_program() -> str:
 
 @contextlib.contextmanager
 def from_file(program: list[str], path: Path, *options: str) -> Iterator[Address]:
-    """A server with a configuration file, and options after it."""
+    """Run a server with a configuration file, followed by command-line options."""
     port = free_port()
     with started([*program, str(path), "--port", str(port), *options], port) as address:
         yield address

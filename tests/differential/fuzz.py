@@ -1,14 +1,14 @@
-"""The fuzzer: random sequences of calls, sent to real Redis and to ours, until the two differ.
+"""Differential fuzzer: send random command sequences to real Redis and to our server.
 
 ```console
 $ python -m tests.differential.fuzz --seed 1 --seconds 600
-$ python -m tests.differential.fuzz --seed 4711 --count 1      # the sequence of one seed again
+$ python -m tests.differential.fuzz --seed 4711 --count 1      # replay the sequence of one seed
 $ python -m tests.differential.fuzz --families streams,groups
 ```
 
-A sequence that shows a difference is made smaller, call by call and word by word, as long as the
-same kind of difference stays, and what is left is printed. `fuzz_generator.py` makes the sequences,
-`fuzz_runner.py` runs one and compares.
+A sequence that shows a difference is shrunk, call by call and argument by argument, as long as the
+same kind of difference remains. The result is printed. `fuzz_generator.py` generates the sequences,
+and `fuzz_runner.py` runs one and compares the servers.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from tests.differential.fuzz_generator import DATA_FAMILIES, Atom, Plan, plan
 from tests.differential.fuzz_runner import HANGS, Difference, Runner, shown
 from tests.servers import our_server, real_server
 
-OPTIONS = ("--proto-max-bulk-len", "1mb")  # a wrong offset shall not fill the memory
+OPTIONS = ("--proto-max-bulk-len", "1mb")  # so that a huge offset cannot exhaust memory
 TRIES_MAX = 400
 
 
@@ -46,7 +46,7 @@ class Finding:
 
 
 def search(runner: Runner, whole: Plan) -> Finding | None:
-    """Run a sequence; the difference it shows, made small, or None."""
+    """Run a sequence, and return the shrunk difference that it shows, or None."""
     difference = runner.run(whole)
     if difference is None:
         return None
@@ -58,7 +58,7 @@ def search(runner: Runner, whole: Plan) -> Finding | None:
 def search_all(
     runner: Runner, plans: Iterable[Plan], seconds: float, findings_max: int = 5
 ) -> None:
-    """Run one sequence after the other for some time, and print what they show."""
+    """Run sequences until time is up or enough differences are found, and print them."""
     ends = time.monotonic() + seconds
     found = ran = 0
     for whole in plans:
@@ -68,14 +68,14 @@ def search_all(
         ran += 1
         if finding is not None:
             found += 1
-            print(finding, "\n", flush=True)  # noqa: T201 - a program that talks to a terminal
+            print(finding, "\n", flush=True)  # noqa: T201 - command-line output
             if finding.kind == HANGS:
                 break
     print(f"{ran} sequences, {runner.calls} calls, {found} differences")  # noqa: T201
 
 
 def shrink(runner: Runner, whole: Plan, difference: Difference) -> Finding:
-    """The smallest sequence found that shows the same kind of difference."""
+    """Return the smallest sequence found that shows the same kind of difference."""
     best = Finding(whole, *difference)
     tries = 0
 
@@ -98,7 +98,7 @@ def shrink(runner: Runner, whole: Plan, difference: Difference) -> Finding:
 
 
 def _fewer_atoms(still: Callable[[tuple[Atom, ...]], bool], atoms: tuple[Atom, ...]) -> None:
-    """Leave out halves, quarters, eighths ... as long as that works."""
+    """Remove halves, quarters, eighths and so on, as long as the difference remains."""
     size = max(len(atoms) // 2, 1)
     while size:
         at = 0
@@ -112,7 +112,7 @@ def _fewer_atoms(still: Callable[[tuple[Atom, ...]], bool], atoms: tuple[Atom, .
 
 
 def _fewer_words(still: Callable[[Plan], bool], found: Finding, place: int) -> None:
-    """Leave words out of a call that stands alone."""
+    """Remove arguments from an atom that consists of a single call."""
     if len(found.plan.atoms[place]) > 1:
         return
     words = found.plan.atoms[place][0].words
@@ -128,7 +128,7 @@ def _fewer_words(still: Callable[[Plan], bool], found: Finding, place: int) -> N
 
 
 def main() -> None:
-    """Search as the command line says."""
+    """Run the fuzzer from the command line."""
     parser = argparse.ArgumentParser(description="Search for differences to real Redis.")
     parser.add_argument("--seed", type=int, default=1, help="the first seed")
     parser.add_argument("--count", type=int, default=10**9, help="how many seeds")

@@ -1,20 +1,20 @@
-r"""Sequences of random calls, drawn from templates: the same seed gives the same sequence.
+"""Generate random command sequences from templates, deterministically from a seed.
 
-A template (`fuzz_templates.txt`) is a call with slots: `{k}` a key, `{v}` a value, `{n}` a small
-number or one at a border, and so on (`SLOTS`). `[ A | B ]` may be left out, `( A | B )` may not, a
-`+` after a slot or a closing bracket repeats it, `;` divides calls that stay together, and `{@}` is
-the first key of the call before. Prefixes of a template:
+A template (`fuzz_templates.txt`) is a call with placeholders: `{k}` is a key, `{v}` a value, `{n}`
+a small or boundary number, and so on (`SLOTS`). `[ A | B ]` is optional and `( A | B )` is
+required. A `+` after a placeholder or closing bracket repeats it, `;` separates calls that stay
+together, and `{@}` is the first key of the previous call. A template can have a prefix:
 
 | prefix | meaning |
 | --- | --- |
-| `~` | the order of the reply is left open: compared in sorted order |
-| `?` | chance or time decides: only shape and types are compared |
-| `t` | times are in the reply: integers may differ by what passes between two calls |
-| `s` | an iteration of SCAN: run to its end on either side, what it found is compared |
+| `~` | the order of the reply is unspecified: compared in sorted order |
+| `?` | the reply is random or depends on time: only shape and types are compared |
+| `t` | the reply contains times: integers may differ by the delay between two calls |
+| `s` | a SCAN iteration: run to completion on both servers, and the results are compared |
 | `!` | not compared at all |
 
-Nothing here is wrong by itself. So one call in eight is spoiled: an argument is lost, doubled,
-exchanged, or becomes something that no template would have put there.
+The templates are all well-formed, so one call in eight is mutated: an argument is dropped,
+duplicated, swapped, or replaced with something that no template would produce.
 """
 
 from __future__ import annotations
@@ -29,19 +29,19 @@ TEMPLATES = Path(__file__).with_name("fuzz_templates.txt")
 SPOILED = 0.12
 NORMAL_CLIENTS = (0, 1, 2)
 SUBSCRIBERS = (3, 4)
-PROTOCOLS = (0, 2, 3, 2, 3)  # of the clients; 0 for either
+PROTOCOLS = (0, 2, 3, 2, 3)  # RESP version of each client; 0 picks one at random
 MARKS = frozenset("~?ts!")
 
 
 @dataclass(frozen=True)
 class Step:
-    """One call of one client.
+    """One call by one client.
 
     Attributes:
-        client: which of the clients calls.
-        words: the call.
-        mark: how the reply is compared, a prefix of the template or "".
-        wait_ms: how long to wait before the next call, for a key that is to expire.
+        client: The index of the calling client.
+        words: The command and its arguments.
+        mark: The template's prefix, which selects how the reply is compared, or "".
+        wait_ms: The delay before the next call, to let a key expire.
     """
 
     client: int
@@ -55,7 +55,7 @@ Atom = tuple[Step, ...]
 
 @dataclass(frozen=True)
 class Plan:
-    """A sequence: settings for both servers, the protocol of each client, and the calls."""
+    """A fuzz sequence: settings for both servers, the protocol of each client, and the calls."""
 
     seed: int
     settings: dict[str, str]
@@ -68,7 +68,7 @@ class Plan:
 
 @dataclass(frozen=True)
 class Part:
-    """A part of a template: a word, a slot, or alternatives that are parts again."""
+    """A node of a parsed template: a literal word, a placeholder, or alternatives."""
 
     word: bytes | None = None
     slot: str = ""
@@ -77,7 +77,7 @@ class Part:
     repeated: bool = False
 
     def draw(self, drawing: Drawing, into: list[bytes]) -> None:
-        """Add what this part comes to in one call."""
+        """Generate the words of this part and append them to `into`."""
         if self.optional and drawing.random.random() < 0.55:
             return
         while True:
@@ -97,12 +97,12 @@ class Part:
 
 @dataclass(frozen=True)
 class Template:
-    """Calls that stay together, each with its mark."""
+    """A group of calls that stay together, each with its comparison mark."""
 
     calls: tuple[tuple[str, tuple[Part, ...]], ...]
 
     def draw(self, drawing: Drawing, client: int) -> Atom:
-        """The calls, with something in every slot."""
+        """Generate the calls, filling in every placeholder."""
         steps = []
         drawing.first_key = None
         for mark, parts in self.calls:
@@ -117,7 +117,7 @@ class Template:
 
 
 def spoil(drawing: Drawing, words: list[bytes]) -> None:
-    """Make one mistake in a call."""
+    """Introduce one random mistake into a call."""
     random = drawing.random
     at = random.randrange(len(words))
     kind = random.randrange(7)
@@ -140,7 +140,7 @@ def spoil(drawing: Drawing, words: list[bytes]) -> None:
 
 
 def read_templates() -> dict[str, list[Template]]:
-    """The templates of each family."""
+    """Parse the template file into lists of templates by command family."""
     families: dict[str, list[Template]] = {}
     current: list[Template] = []
     for line in TEMPLATES.read_text(encoding="ascii").splitlines():
@@ -160,7 +160,7 @@ def _read_call(text: str) -> tuple[str, tuple[Part, ...]]:
 
 
 def _read_alternatives(tokens: list[str]) -> tuple[tuple[tuple[Part, ...], ...], list[str]]:
-    """Alternatives up to a closing bracket or the end, and the tokens from there on."""
+    """Parse alternatives up to a closing bracket or the end; also return the remaining tokens."""
     found: list[list[Part]] = [[]]
     while tokens and tokens[0] not in {"]", ")", ")+", "]+"}:
         token = tokens[0]
@@ -204,11 +204,11 @@ DATA_FAMILIES = [name for name in FAMILIES if name not in {*ALSO_FAMILIES, "subs
 
 
 def plan(seed: int, families: tuple[str, ...] = ()) -> Plan:
-    """The sequence of a seed.
+    """Generate the sequence for a seed.
 
     Args:
-        seed: the seed.
-        families: draw from these only; a few that the seed chooses, by default.
+        seed: The random seed.
+        families: The command families to draw from. By default, the seed chooses a few.
     """
     random = Random(seed)
     drawing = Drawing(random)
@@ -216,7 +216,7 @@ def plan(seed: int, families: tuple[str, ...] = ()) -> Plan:
     if not families:
         chosen += [name for name in ALSO_FAMILIES if random.random() < 0.25]
     settings = {name: random.choice(values) for name, values in SETTINGS.items()}
-    if "sort" in chosen:  # SORT takes an overflow that somebody met before for its own
+    if "sort" in chosen:  # SORT mistakes an earlier command's overflow for its own
         drawing.floats = FLOATS
         chosen = [name for name in chosen if name not in OVERFLOWING]
     keys = drawing.keys

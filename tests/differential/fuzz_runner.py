@@ -1,8 +1,8 @@
-"""Runs one sequence of calls on two servers, and tells the first thing in which they differ.
+"""Run one command sequence on two servers, and report the first difference.
 
-Compared are the replies, who is blocked and who is served, the messages that subscribers get, the
-keyspace events, and in the end the data itself (DEBUG DIGEST, then key by key: type, encoding,
-expiry, the order of what has one) and what INFO has counted.
+The runner compares the replies, which clients are blocked and served, the messages that subscribers
+receive, and the keyspace events. At the end it compares the data (DEBUG DIGEST, and each key's
+type, encoding, expiry and element order where defined) and the INFO counters.
 """
 
 from __future__ import annotations
@@ -20,14 +20,15 @@ from tests.differential.fuzz_generator import SETTINGS, SUBSCRIBERS, Plan, Step
 from tests.differential.harness import show
 from tests.servers import Address, Wire
 
-LATE_S = 0.003  # a reply that takes longer: ask whether the client is blocked
+LATE_S = 0.003  # after this long, check whether the client is blocked
 HANGS_S = 10.0
 SHOWN_MAX = 1500  # characters of a reply
-TIME_TOLERANCE = 3000  # milliseconds between two calls of one step, at the most
-# INCRBYFLOAT leaves a whole number as text. Ours takes it for the integer it is: in these replies.
+TIME_TOLERANCE = 3000  # maximum milliseconds between the two calls of one step
+# Redis stores a whole-number INCRBYFLOAT result as a string, and ours as an integer. The replies to
+# these commands reveal the difference.
 TELLTALE = {(b"OBJECT", b"ENCODING"), (b"OBJECT", b"REFCOUNT")}
-EPOCH_MS = 10**12  # an integer beyond is a moment
-# Counted differently often on either side: the runner's own questions.
+EPOCH_MS = 10**12  # a larger integer is a timestamp
+# The runner's own commands, whose counts differ between the servers.
 NOT_COUNTED = re.compile(rb"cmdstat_(client\|list|client\|id|info|config\|\w+|debug|[hsz]?scan)$")
 INFO_FIELDS = (
     b"keyspace_hits keyspace_misses expired_keys total_error_replies pubsub_channels "
@@ -36,11 +37,11 @@ INFO_FIELDS = (
 ).split()
 HANGS = "a server hangs"
 T = TypeVar("T")
-Difference = tuple[str, str]  # what kind of difference, and how it looks
+Difference = tuple[str, str]  # the kind of difference, and its description
 
 
 class DiffersError(Exception):
-    """The two servers differ: a `Difference` in `args`."""
+    """The two servers differ; `args` holds a `Difference`."""
 
 
 @dataclass
@@ -54,11 +55,11 @@ class Side:
     ids: list[bytes]
 
     def ask(self, *words: bytes) -> Reply:
-        """Ask over the control connection."""
+        """Send a command over the control connection and return the reply."""
         return self.control.call(*words)
 
     def blocked(self) -> set[int]:
-        """Which clients wait."""
+        """Return the indexes of the blocked clients."""
         lines = (self.ask(b"CLIENT", b"LIST").text or b"").splitlines()
         waiting = {_field(line, b"id") for line in lines if b"b" in _field(line, b"flags")}
         return {client for client, its_id in enumerate(self.ids) if its_id in waiting}
@@ -79,12 +80,12 @@ class Runner:
         self.calls = 0
 
     def close(self) -> None:
-        """Close what is open."""
+        """Close the control connections."""
         for control in self.controls:
             control.close()
 
     def run(self, plan: Plan) -> Difference | None:
-        """Run a sequence; what differs, or None."""
+        """Run a sequence, and return the first difference or None."""
         sides = [
             self._prepare(*each, plan) for each in zip(self.addresses, self.controls, strict=True)
         ]
@@ -101,7 +102,7 @@ class Runner:
         return None
 
     def begin(self, sides: list[Side]) -> _Run:
-        """A sequence on servers that are prepared; other runners compare more, or other things."""
+        """Create the run for prepared servers. Subclasses override this to compare other things."""
         return _Run(sides, self)
 
     def _prepare(self, address: Address, control: Wire, plan: Plan) -> Side:
@@ -123,26 +124,27 @@ class Runner:
 
 
 class _Run:
-    """One sequence under way."""
+    """The state of one sequence while it runs."""
 
     def __init__(self, sides: list[Side], runner: Runner) -> None:
         self.sides = sides
         self.runner = runner
-        self.waiting: dict[int, Step] = {}  # clients that are blocked, and by what
-        self.queued: dict[int, list[Step]] = {}  # in MULTI, what is queued
+        self.waiting: dict[int, Step] = {}  # blocked clients and their commands
+        self.queued: dict[int, list[Step]] = {}  # commands queued in MULTI, by client
         self.transactions: set[int] = set()  # clients in MULTI
         self.where = ""
         self.has_float = False
-        self.iterated = False  # each side in as many steps as it likes
-        # Of each side, the IDs that XADD made of its clock, and what both sides' are called here.
+        self.iterated = False  # a SCAN ran; the servers may need different numbers of steps
+        # For each server, maps the IDs that XADD generated from its clock to shared placeholder
+        # names.
         self.clock_ids: tuple[dict[bytes, bytes], dict[bytes, bytes]] = ({}, {})
         self.dirty = [_changes(side) for side in sides]
 
     def run(self, plan: Plan) -> None:
-        """Run it all.
+        """Run every call of the plan, then compare the final state.
 
         Raises:
-            DiffersError: at the first difference.
+            MismatchError: At the first difference.
         """
         for number, atom in enumerate(plan.atoms):
             for step in atom:
@@ -163,7 +165,7 @@ class _Run:
     # -- calls -----------------------------------------------------------------------------------
 
     def call(self, step: Step) -> None:
-        """One call of a client that is not subscribed."""
+        """Run and compare one call of a client that is not subscribed."""
         if step.mark == "s" and step.client not in self.transactions:
             self.iterated = True
             self.compare(
@@ -182,7 +184,7 @@ class _Run:
         self.answered(step, [each for each in replies if each is not None])
 
     def answered(self, step: Step, replies: list[Reply]) -> None:
-        """A call was answered: compare, and keep track of transactions."""
+        """Compare the replies to a call, and keep track of transactions."""
         first = replies[0]
         wait_ms = step.wait_ms
         if _name(step) == "MULTI" and first.text == b"OK":
@@ -205,7 +207,7 @@ class _Run:
             time.sleep(wait_ms / 1000)
 
     def compare_exec(self, step: Step, queued: list[Step], replies: list[Reply]) -> None:
-        """The replies of a transaction, each by the mark of its call."""
+        """Compare the replies of a transaction, each according to the mark of its call."""
         parts = [each.items or () for each in replies]
         if len(parts[0]) != len(parts[1]) or len(parts[0]) != len(queued):
             self.differ("EXEC", *map(show, replies))
@@ -214,7 +216,7 @@ class _Run:
                 self.compare(one, list(pair))
 
     def reply_or_none(self, side: Side, client: int) -> Reply | None:
-        """A client's reply, or None if it is blocked."""
+        """Return a client's reply, or None if the client is blocked."""
         wire = side.clients[client]
         deadline = time.monotonic() + HANGS_S
         while not _readable(wire, LATE_S):
@@ -225,7 +227,7 @@ class _Run:
         return _read(wire)
 
     def look_for_served(self) -> None:
-        """See whether blocked clients were served by the last call."""
+        """Compare the replies of the clients that the last call unblocked."""
         while self.waiting:
             blocked = [side.blocked() & self.waiting.keys() for side in self.sides]
             if blocked[0] != blocked[1]:
@@ -241,7 +243,7 @@ class _Run:
     # -- pub/sub ---------------------------------------------------------------------------------
 
     def listen(self, step: Step) -> None:
-        """A call of a subscriber: everything it has received up to the answer of a PING."""
+        """Run a subscriber's call, and compare everything received up to a marker PING."""
         received = []
         for side in self.sides:
             wire = side.clients[step.client]
@@ -251,10 +253,11 @@ class _Run:
         mark = "?" if step.words[0].upper().endswith(b"UNSUBSCRIBE") else None
         self.compare(step, [Reply("*", items=tuple(each)) for each in received], mark)
 
-    # -- the end ---------------------------------------------------------------------------------
+    # -- final state
+    # -----------------------------------------------------------------------------------
 
     def finish(self) -> None:
-        """Compare what is left: messages, events, counters, data."""
+        """Compare the remaining messages, the keyspace events, the counters and the data."""
         for client in SUBSCRIBERS:
             self.listen(Step(client, (b"PING",)))
         events = []
@@ -278,7 +281,7 @@ class _Run:
         self.compare_data()
 
     def compare_data(self) -> None:
-        """The data of both servers, key by key."""
+        """Compare the data of both servers, key by key."""
         spaces = [_keyspace(side) for side in self.sides]
         if spaces[0] != spaces[1]:
             self.differ("INFO keyspace", *map(str, spaces))
@@ -296,7 +299,7 @@ class _Run:
             self.differ("DEBUG DIGEST", *digests)
 
     def compare_key(self, key: bytes) -> None:
-        """Type, encoding, expiry and content of one key."""
+        """Compare the type, encoding, expiry and content of one key."""
         kind = (self.sides[0].ask(b"TYPE", key).text or b"").decode()
         encoding = self.sides[0].ask(b"OBJECT", b"ENCODING", key).text
         open_order = encoding in {b"hashtable", b"skiplist"}
@@ -324,7 +327,7 @@ class _Run:
     # -- comparing -------------------------------------------------------------------------------
 
     def compare(self, step: Step, replies: list[Reply], mark: str | None = None) -> None:
-        """Two replies to one call."""
+        """Compare the two replies to one call."""
         normal = _NORMAL[step.mark if mark is None else mark]
         if draws_clock_id(step):
             self.note_clock_ids([each.text for each in replies if each.kind == "$"])
@@ -339,7 +342,7 @@ class _Run:
             self.differ(_name(step), show(real), show(ours), shown(step))
 
     def note_clock_ids(self, told: list[bytes | None]) -> None:
-        """What XADD has answered on either side: the same entry, under another ID."""
+        """Give the IDs that XADD returned on both servers one shared placeholder name."""
         if len(told) != len(self.clock_ids) or None in told:
             return
         pairs = [(ids, each or b"") for ids, each in zip(self.clock_ids, told, strict=True)]
@@ -349,7 +352,7 @@ class _Run:
             ids[each] = name
 
     def same_lists(self, kind: str, lists: list[list[bytes]]) -> None:
-        """Two lists that must be equal."""
+        """Report a difference unless the two lists are equal."""
         for place in range(max(map(len, lists))):
             pair = [each[place : place + 1] for each in lists]
             if pair[0] != pair[1]:
@@ -357,28 +360,28 @@ class _Run:
                 self.differ(kind, *around)
 
     def differ(self, kind: str, real: str, ours: str, what: str = "") -> None:
-        """Tell of a difference.
+        """Report a difference.
 
         Raises:
-            DiffersError: always.
+            MismatchError: Always.
         """
         where = self.where if not what or what in self.where else f"{self.where}: {what}"
         raise DiffersError(kind, f"{kind} ({where})\n  real: {_cut(real)}\n  ours: {_cut(ours)}")
 
 
 def shown(step: Step) -> str:
-    """A call on one line."""
+    """Format a call on one line."""
     words = " ".join(word.decode("latin-1").__repr__()[1:-1] or '""' for word in step.words)
     return f"{step.client}> {words if len(words) < 300 else words[:300] + '...'}"
 
 
 def draws_clock_id(step: Step) -> bool:
-    """Whether it is an XADD whose ID the server makes of its clock."""
+    """Return whether the step is an XADD whose ID the server generates from its clock."""
     return _name(step) == "XADD" and b"*" in step.words
 
 
 def _with_names(reply: Reply, names: dict[bytes, bytes]) -> Reply:
-    """A reply with other words in the place of some texts."""
+    """Return the reply with its strings replaced according to `names`."""
     if not names:
         return reply
     if reply.items is not None:
@@ -394,7 +397,7 @@ def _name(step: Step) -> str:
     return step.words[0].decode("latin-1").upper() if step.words else ""
 
 
-# -- replies made comparable -----------------------------------------------------------------------
+# -- reply normalization ---------------------------------------------------------------------------
 
 
 def _exact(reply: Reply) -> object:
@@ -421,7 +424,7 @@ def _nothing(reply: Reply) -> object:
 
 
 def _near(real: Reply, ours: Reply) -> bool:
-    """Equal but for times: integers that differ by what may pass between two calls."""
+    """Return whether replies are equal, allowing integers to differ by `TIME_TOLERANCE`."""
     if real.kind != ours.kind:
         return False
     if real.items is None or ours.items is None:
@@ -437,7 +440,7 @@ def _near(real: Reply, ours: Reply) -> bool:
     for left, right in zip(real.items, ours.items, strict=True):
         if not masked and not _near(left, right):
             return False
-        masked = left.text == b"radix-tree-nodes"  # the one figure that is not Redis' own
+        masked = left.text == b"radix-tree-nodes"  # the only figure where we differ from Redis
     return True
 
 
@@ -451,7 +454,7 @@ _NORMAL: dict[str, Callable[[Reply], object]] = {
 }
 
 
-# -- talking to a server ---------------------------------------------------------------------------
+# -- server I/O ------------------------------------------------------------------------------------
 
 
 def _readable(wire: Wire, timeout_s: float) -> bool:
@@ -480,7 +483,7 @@ def _up_to_sentinel(wire: Wire) -> list[Reply]:
 
 
 def _iterate(wire: Wire, words: tuple[bytes, ...]) -> Reply:
-    """All that SCAN or one of its kin finds, from cursor 0 back to cursor 0."""
+    """Run a SCAN-family command from cursor 0 to completion, and return all results."""
     at = 1 if words[0].upper() == b"SCAN" else 2
     pairs = words[0].upper() in {b"HSCAN", b"ZSCAN"}
     found: dict[bytes, Reply] = {}
@@ -501,10 +504,10 @@ def _iterate(wire: Wire, words: tuple[bytes, ...]) -> Reply:
 
 
 def _runs_sorted(items: list[T], key: Callable[[T], object]) -> list[T]:
-    """The items, sorted within each run of those that have the same key, if that is true.
+    """Sort the items within each run of equal, truthy keys.
 
-    The order is left open in which patterns get one message, and that of the keys that SORT asks
-    for as it walks through a set.
+    Redis does not specify the order in which patterns receive one message, nor the order in which
+    SORT looks up keys as it iterates over a set.
     """
     ordered: list[T] = []
     for told, run in groupby(items, key):
@@ -514,12 +517,12 @@ def _runs_sorted(items: list[T], key: Callable[[T], object]) -> list[T]:
 
 
 def _left_open(event: bytes) -> bool:
-    """Whether an event is of those that come in the order in which a hash table is walked."""
+    """Return whether an event is emitted in hash table iteration order."""
     return b"keymiss" in event or b"expired" in event
 
 
 def _message(reply: Reply) -> object:
-    """What tells that a message of several patterns is one."""
+    """Return a key that groups the deliveries of one message to several patterns."""
     items = reply.items or ()
     if not items or items[0].text != b"pmessage":
         return None

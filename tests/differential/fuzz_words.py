@@ -1,7 +1,7 @@
-"""The words that the fuzzer puts into the slots of its templates.
+"""The values that the fuzzer puts into the placeholders of its templates.
 
-They come from small pools: few keys, so that types collide; few elements, so that they meet again;
-and what sits at the borders of what Redis takes: of 64 bits, of its encodings, of its grammar.
+They come from small pools: few keys, so that types collide; few elements, so that they recur; and
+boundary values for 64-bit integers, Redis's encodings and its command syntax.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from redislab.wire.requests import split_words
 
 
 def words(line: bytes) -> tuple[bytes, ...]:
-    """The words of a line, quoted as in redis-cli."""
+    """Split a line into arguments, with redis-cli's quoting rules."""
     found = split_words(line)
     assert found is not None, "quotes do not balance"
     return tuple(found)
@@ -78,7 +78,7 @@ SCRIPTS = (
 
 
 class Drawing:
-    """What one sequence draws from: its chance, and the keys and families it keeps to."""
+    """Generates random arguments for one sequence, from its own pools of keys and floats."""
 
     def __init__(self, random: Random) -> None:
         self.random = random
@@ -88,29 +88,29 @@ class Drawing:
         self.first_key: bytes | None = None
 
     def key(self) -> bytes:
-        """A key, seldom an odd one."""
+        """Return a key, occasionally an unusual one."""
         chosen = self.pick(ODD_KEYS) if self.random.random() < 0.04 else self.pick(self.keys)
         if self.first_key is None:
             self.first_key = chosen
         return chosen
 
     def pick(self, choices: tuple[bytes, ...]) -> bytes:
-        """One of these."""
+        """Return a random choice."""
         return choices[int(self.random.random() * len(choices))]
 
     def mostly(self, usual: tuple[bytes, ...], odd: tuple[bytes, ...], rarely: float) -> bytes:
-        """One of the usual ones, rarely an odd one."""
+        """Return one of `usual`, or one of `odd` with probability `odd_rate`."""
         return self.pick(odd if self.random.random() < rarely else usual)
 
     def number(self) -> bytes:
-        """A small number, one at a border of 32 or 64 bits, or no number."""
+        """Return a small integer, a 32-bit or 64-bit boundary value, or a non-integer."""
         chance = self.random.random()
         if chance < 0.9:
             return self.pick(SMALL)
         return self.pick(BORDERS) if chance < 0.97 else self.pick(NO_INTEGERS)
 
     def integer(self) -> bytes:
-        """Any integer that fits, or a text that does not."""
+        """Like `number`, but with a wider range and more boundary and invalid values."""
         chance = self.random.random()
         if chance < 0.5:
             return self.pick(SMALL)
@@ -137,7 +137,7 @@ class Drawing:
         return self.value()
 
     def number_of_keys(self) -> list[bytes]:
-        """`numkeys key ...`, seldom a wrong number."""
+        """Return `numkeys key ...`, occasionally with a wrong count."""
         keys = [self.key() for _ in range(self.random.randint(1, 3))]
         chance = self.random.random()
         count = b"%d" % len(keys) if chance < 0.93 else self.number()
@@ -163,37 +163,37 @@ class Drawing:
         return excluded + self.pick(STREAM_IDS if self.random.random() < 0.2 else PLAIN_IDS)
 
     def stream_id(self) -> bytes:
-        """A stream id, most often one that can be."""
+        """Return a stream ID, usually a valid one."""
         return self.pick(STREAM_IDS) if self.random.random() < 0.15 else self.pick(PLAIN_IDS)
 
     def time_left(self) -> bytes:
-        """Seconds or milliseconds that do not run out while the sequence runs."""
+        """Return a TTL in seconds or milliseconds that does not expire during the sequence."""
         usual = words(b"1000 100000 5000000 600")
         return self.mostly(usual, (b"0", b"-1", b"-100", *BORDERS, *NO_INTEGERS), 0.15)
 
     def moment(self) -> bytes:
-        """A time long past or far ahead, in either unit."""
+        """Return a timestamp far in the past or future, in seconds or milliseconds."""
         usual = words(b"99999999999999 88888888888888 1 1000")
         return self.mostly(usual, (b"0", b"-1", *BORDERS, *NO_INTEGERS), 0.15)
 
     def soon(self) -> bytes:
-        """A few milliseconds; the sequence waits until they are over."""
+        """Return a TTL of a few milliseconds, and make the sequence wait until it expires."""
         self.waits = 30
         return self.pick((b"15", b"20"))
 
     def offset(self) -> bytes:
-        """A place in a string, never one that makes it huge."""
+        """Return a string offset that never makes the string huge."""
         usual = words(b"0 1 3 10 44 100 2000")
         return self.mostly(usual, (b"-1", b"9223372036854775807", b"536870912", *NO_INTEGERS), 0.1)
 
     def bit(self) -> bytes:
-        """A place of a bit, for BITFIELD seldom one that counts in widths."""
+        """Return a bit offset, occasionally in BITFIELD's `#n` form."""
         usual = words(b"0 1 7 8 9 63 100 500")
         odd = words(b"#0 #1 #3 -1 4294967296 9223372036854775807") + NO_INTEGERS
         return self.mostly(usual, odd, 0.1)
 
     def many(self) -> list[bytes]:
-        """Enough elements to make something outgrow its limits."""
+        """Return enough elements to make a collection outgrow its compact encoding."""
         start = self.random.randrange(1000)
         return [b"%d" % each for each in range(start, start + self.random.randint(20, 400))]
 
@@ -202,13 +202,13 @@ Slot = Callable[[Drawing], bytes | list[bytes]]
 
 
 def _among(line: bytes) -> Slot:
-    """One of these words."""
+    """Return a generator function that picks one of these words."""
     choices = words(line)
     return lambda drawing: drawing.pick(choices)
 
 
 def _mostly(usual: bytes, odd: bytes) -> Slot:
-    """One of these words, and once in eight times one of the others."""
+    """Return a generator function that picks from `usual`, or one time in eight from `odd`."""
     choices, others = words(usual), words(odd)
     return lambda drawing: drawing.mostly(choices, others, 0.12)
 

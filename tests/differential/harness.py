@@ -1,16 +1,16 @@
-r"""One list of calls, two servers: what real Redis answers, we answer.
+"""Differential test harness: send scripted calls to real Redis and our server, and compare.
 
-A list is a text file of `calls/`, one call a line, quoted as in redis-cli. A line that begins with
-`# ` starts a case: both servers are emptied and get new connections. Prefixes of a call:
+Each text file in `calls/` has one call per line, quoted as in redis-cli. A line that starts with `#
+` begins a case: both servers are flushed and get new connections. A call can have prefixes:
 
 | prefix | meaning |
 | --- | --- |
-| `~` | an aggregate whose order Redis leaves open: compared in sorted order |
-| `?` | chance or time is in the answer: only the shape and types are compared |
-| `@2`, `@3` | only in that version of the protocol |
-| `!` | not a comparison but a preparation: the replies are not looked at |
+| `~` | an aggregate whose order Redis leaves unspecified: compared in sorted order |
+| `?` | the reply is random or depends on time: only the shape and types are compared |
+| `@2`, `@3` | only run with that RESP version |
+| `!` | a setup call: the replies are ignored |
 
-Replies are compared with their wire types, errors to the letter.
+Replies are compared including their RESP types, and error messages must match exactly.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ CALLS = Path(__file__).parent / "calls"
 
 @dataclass(frozen=True)
 class Call:
-    """One line of a list."""
+    """One line of a call file: a command and its comparison options."""
 
     line: int
     words: tuple[bytes, ...]
@@ -51,7 +51,7 @@ class Case:
 
 
 def read_cases(folder: Path = CALLS) -> Iterator[Case]:
-    """Every case of every list in a folder."""
+    """Yield every case from the call files in a folder."""
     for path in sorted(folder.glob("*.txt")):
         case = Case(path.stem, "start")
         for number, line in enumerate(path.read_bytes().splitlines(), 1):
@@ -86,7 +86,7 @@ def _read_call(path: Path, number: int, line: bytes) -> Call:
 
 
 def differences(case: Case, protocol: int, real: Address, ours: Address) -> list[str]:
-    """Run a case on both servers; a line for each call that they answer differently."""
+    """Run a case on both servers, and describe each call whose replies differ."""
     found = []
     with Wire(real, protocol) as theirs, Wire(ours, protocol) as mine:
         for wire in (theirs, mine):
@@ -138,7 +138,7 @@ def _sorted(reply: Reply) -> object:
 
 
 def show(reply: Reply | str) -> str:
-    """A reply on one line."""
+    """Format a reply on one line."""
     if isinstance(reply, str):
         return reply
     if reply.items is not None:

@@ -1,4 +1,4 @@
-"""Files that a real redis-server writes and reads, and what reads and writes them here."""
+"""Helpers to write, load and check RDB files with real Redis and with our engine."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ NOW_MS = 1_700_000_000_000
 LIBRARY = (
     b"#!lua name=%b\nredis.register_function('%b_f', function(keys, args) return args[1] end)\n"
 )
-# Configurations under which the same data get every encoding there is.
+# Configurations that together produce every encoding from the same data.
 CONFIGURATIONS: dict[str, tuple[str, ...]] = {
     "default": (),
     "uncompressed": ("--rdbcompression", "no"),
@@ -41,10 +41,10 @@ CONFIGURATIONS: dict[str, tuple[str, ...]] = {
 
 
 class Talk(Wire):
-    """A connection that takes words of any kind."""
+    """A callable connection that converts arguments of any type to bytes."""
 
     def __call__(self, *words: object) -> object:
-        """The text of a reply, or its items as texts; errors fail the test."""
+        """Send a command; return its text, or the reply for an aggregate. Errors fail."""
         reply = self.call(
             *(word if isinstance(word, bytes) else str(word).encode() for word in words)
         )
@@ -54,7 +54,7 @@ class Talk(Wire):
 
 
 def fill(talk: Talk) -> None:
-    """Data of every type and size, in two databases, with functions."""
+    """Write data of every type and size to two databases, and load two function libraries."""
     random = Random(1)
     talk("FLUSHALL")
     for name in (b"one", b"two"):
@@ -128,7 +128,7 @@ def _fill_streams(talk: Talk) -> None:
 
 
 def saved_by_real(folder: Path, *options: str) -> tuple[bytes, bytes]:
-    """A file that a real server writes of the data of `fill`, and the digest of its data."""
+    """Have a real server save the data of `fill`; return the RDB file and the dataset digest."""
     place = ("--dir", str(folder), "--dbfilename", "real.rdb")
     with real_server(*place, *options) as address, Talk(address) as talk:
         fill(talk)
@@ -140,14 +140,14 @@ def saved_by_real(folder: Path, *options: str) -> tuple[bytes, bytes]:
 
 @contextmanager
 def real_with(folder: Path, data: bytes, *options: str) -> Iterator[Address]:
-    """A real server that has loaded a file."""
+    """Run a real server that has loaded the given RDB data."""
     (folder / "ours.rdb").write_bytes(data)
     with real_server("--dir", str(folder), "--dbfilename", "ours.rdb", *options) as address:
         yield address
 
 
 def load(data: bytes, piece: int = 1 << 16) -> tuple[Engine, RdbLoader]:
-    """An engine with the data of a file."""
+    """Load RDB data into a new engine, in chunks."""
     engine = Engine(16, lambda: NOW_MS, Random(0))
     loader = RdbLoader(engine, keep_expired=True)
     for start in range(0, len(data), piece):
@@ -157,7 +157,7 @@ def load(data: bytes, piece: int = 1 << 16) -> tuple[Engine, RdbLoader]:
 
 
 def checked(folder: Path, data: bytes) -> tuple[int, list[str]]:
-    """The exit code of `redis-check-rdb` and the lines that it prints of a file."""
+    """Run `redis-check-rdb` on the data, and return its exit code and output lines."""
     program = shutil.which("redis-check-rdb")
     if program is None:
         pytest.skip("redis-check-rdb is not installed (Debian package redis-tools)")

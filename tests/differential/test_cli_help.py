@@ -1,4 +1,4 @@
-"""redis-cli's help and hints, made of COMMAND DOCS, on our server and on the real one."""
+"""redis-cli's help and hints, which come from COMMAND DOCS, match those of real Redis."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def program() -> str:
 
 
 def help_of(address: Address, names: list[str]) -> list[str]:
-    """What `help` prints of commands, without the summaries, which are our own words."""
+    """Return redis-cli's `help` output for commands, without the summaries, which we reword."""
     asked = "".join(f"help {name}\n" for name in names)
     done = subprocess.run(
         [program(), "-p", str(address.port)],
@@ -58,7 +58,7 @@ def test_help_of_every_command_is_that_of_redis(real: Address, ours: Address) ->
         listed = wire.call(b"COMMAND", b"LIST").items or ()
     names = [(item.text or b"").decode().replace("|", " ") for item in listed]
     assert len(names) > 200
-    # For a container redis-cli prints every form, and ours may have fewer.
+    # For a container command, redis-cli prints every subcommand, and ours may have fewer.
     names = [name for name in names if not any(other.startswith(f"{name} ") for other in names)]
     got = help_of(ours, names)
     assert len(got) > 3 * len(names)
@@ -78,7 +78,7 @@ def test_help_shows_our_summary(ours: Address) -> None:
 
 
 def hints(address: Address, typed: str) -> list[bytes]:
-    """The line on the screen after each key, hint and all, while a person types."""
+    """Type into redis-cli, and return the displayed line with its hint after each keystroke."""
     process, terminal = pty.fork()
     if process == 0:
         termios.tcsetwinsize(0, (40, 200))
@@ -100,14 +100,14 @@ def hints(address: Address, typed: str) -> list[bytes]:
 
 
 def drawn(terminal: int) -> bytes:
-    """The next bytes that the program writes to its terminal."""
+    """Return the next bytes that redis-cli writes to its terminal."""
     ready, _, _ = select.select([terminal], [], [], TERMINAL_WAIT_S)
     assert ready, "redis-cli draws nothing"
     return os.read(terminal, 65536)
 
 
 def screen(terminal: int, awaited: bytes) -> bytes:
-    """The last line that was drawn, once it shows what is awaited and the cursor stands."""
+    """Return the last line drawn, once it contains `awaited` and the cursor is positioned."""
     seen = b""
     while True:
         seen += drawn(terminal)

@@ -1,10 +1,10 @@
-"""The COMMAND family against real Redis: INFO and DOCS of every command, keys of many calls.
+"""Compare COMMAND INFO, DOCS and GETKEYS with real Redis.
 
-Every command that Redis has is compared, whether our node has it yet or not: the handlers are asked
-with a table of all of them. What the node itself lists is asked over the wire.
+Every Redis command is compared, whether or not our node implements it, by calling the handlers with
+a table of all commands. The node's own command list is checked over a connection.
 
-What is prose is ours and not compared: summaries, the words of costs, of history, of what replaces
-a command and of remarks on key specs. That each is there, and the version it speaks of, is.
+Prose is our own and is not compared: summaries, complexity, history, replacements and notes on key
+specs. The tests only check that each is present, and the version that it refers to.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from tests.servers import Address, Wire, our_server, real_server
 
 PROSE = frozenset({"summary", "complexity", "replaced_by", "notes"})
 
-# Whole requests for GETKEYS: movable keys, keywords in odd places, wrong numbers, no keys at all.
+# Requests for GETKEYS: movable keys, keywords in odd places, wrong counts, and no keys at all.
 REQUESTS = """
 set a b|set a b get|set a b GET EX 5|set a|get a|get|mget a b c|mset a b c d|mset a b c
 msetnx a 1 b 2|del a b c|exists a|ping|echo x|foo bar|config get x|config get|config foo bar
@@ -79,7 +79,7 @@ def ours() -> Iterator[Address]:
 
 
 class AllCommands:
-    """Our handlers with a table of all commands of Redis, asked in RESP3."""
+    """Calls our COMMAND handlers in RESP3, with a table of all Redis commands."""
 
     def __init__(self) -> None:
         table: dict[bytes, Entry] = {}
@@ -114,7 +114,7 @@ def text(reply: Reply) -> str:
 
 
 def plain(reply: Reply) -> object:
-    """A reply with its types, maps without order, prose replaced by a mark."""
+    """Convert a reply for comparison: keep types, ignore map order, and mask prose."""
     if reply.kind == MAP:
         return {
             name: "prose"
@@ -135,7 +135,7 @@ def history(reply: Reply) -> list[str]:
 
 
 def in_order(described: object) -> object:
-    """A description from COMMAND INFO with its subcommands sorted by name."""
+    """Return a COMMAND INFO entry with its subcommands sorted by name."""
     assert isinstance(described, tuple)
     kind, items = described
     children = sorted(items[9][1], key=lambda child: child[1][0])

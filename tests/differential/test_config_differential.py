@@ -1,7 +1,7 @@
-"""CONFIG GET, SET and RESETSTAT against real Redis; files are in `test_config_files.py`.
+"""Compare CONFIG GET, SET and RESETSTAT with real Redis; see also `test_config_files.py`.
 
-Exceptions, all of them on purpose: `bind` is the loopback interface by default; what depends on the
-operating system (how many clients it allows, `oom_score_adj`) or on another port is left out.
+The differences are deliberate: `bind` defaults to the loopback interface, and settings that depend
+on the operating system (its client limit, `oom_score_adj`) or on another port are left out.
 """
 
 from __future__ import annotations
@@ -46,15 +46,15 @@ WRONG = "abc||-1|1kb|yes|no|a b|99999999999999999999999|default"
 
 
 def values_of(name: str, kind: Kind) -> list[str]:
-    """Good and bad values for a directive."""
+    """Return valid and invalid values for a directive."""
     if name == "requirepass":  # or the connection would lose its rights
         return []
-    if name == "port":  # a good one would move the server
+    if name == "port":  # a valid port would move the server
         return ["abc", "", "-1", "65536", "1kb"]
     if name == "bind":
         return ["", "127.0.0.1"]
     found = [*VALUES.get(type(kind).__name__, "").split("|"), *WRONG.split("|")]
-    if name == "maxclients":  # more need files that the machine may not have
+    if name == "maxclients":  # larger values may exceed the file descriptor limit
         found = [value for value in found if not value.isdigit() or int(value) <= 5000]
     if isinstance(kind, Choice | Choices):
         found += [*kind.names, *(n.upper() for n in kind.names), " ".join(kind.names[:3])]
@@ -76,7 +76,7 @@ def servers() -> Iterator[tuple[Address, Address]]:
 
 @pytest.fixture
 def fresh_servers() -> Iterator[tuple[Address, Address]]:
-    """For a test that leaves them with odd settings."""
+    """Servers for a test that leaves unusual settings behind."""
     with both() as pair:
         yield pair
 
@@ -132,7 +132,8 @@ def test_config_set_answers_every_value_as_redis_does(
                 requests.append([b"CONFIG", b"SET", name.encode(), value.encode()])
                 if name not in ELSEWHERE:
                     requests.append([b"CONFIG", b"GET", name.encode()])
-            # Redis hangs up on a client that has more waiting for it than the limit it has set.
+            # Redis disconnects a client whose pending output exceeds the limit that it has just
+            # set.
             step = 1 if name == "client-output-buffer-limit" else len(requests) or 1
             for at in range(0, len(requests), step):
                 for request in requests[at : at + step]:
@@ -240,7 +241,7 @@ def test_renamed_commands_have_their_new_names_only(tmp_path: Path) -> None:
 
 
 def await_listener(port: int) -> None:
-    """Wait until somebody listens; ours moves right after its reply."""
+    """Wait until the port accepts connections; our server rebinds just after its reply."""
 
     def listens() -> bool:
         try:

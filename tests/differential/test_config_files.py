@@ -1,6 +1,4 @@
-"""redis.conf and the command line against real Redis: what is refused, what is meant, what is
-written back.
-"""
+"""Compare redis.conf and command-line parsing, and CONFIG REWRITE, with real Redis."""
 
 from __future__ import annotations
 
@@ -19,7 +17,7 @@ pytestmark = pytest.mark.redis
 
 
 def real_start(folder: Path, argv: list[str]) -> tuple[int, str, str]:
-    """Run redis-server where it cannot listen; its exit code, standard error and log."""
+    """Run redis-server until it exits; return its exit code, standard error and log."""
     done = subprocess.run([real_program(), *argv], cwd=folder, capture_output=True, check=False)
     return (
         done.returncode,
@@ -29,7 +27,7 @@ def real_start(folder: Path, argv: list[str]) -> tuple[int, str, str]:
 
 
 def our_start(folder: Path, argv: list[str]) -> StartupExit | None:
-    """What our reading of a configuration ends with, None if it is good."""
+    """Parse a configuration with our code, and return the startup error or None."""
     try:
         Config.from_args(argv, directory=str(folder))
     except StartupExit as end:
@@ -38,7 +36,7 @@ def our_start(folder: Path, argv: list[str]) -> StartupExit | None:
 
 
 def compare_start(folder: Path, files: dict[str, str], argv: list[str]) -> None:
-    """Both read a configuration that is wrong, or right and says not to listen."""
+    """Compare startup with a configuration that is invalid, or valid but listens nowhere."""
     theirs, mine = folder / "theirs", folder / "mine"
     for place in (theirs, mine):
         place.mkdir(exist_ok=True)
@@ -289,7 +287,7 @@ client-output-buffer-limit normal 0 0 0
 
 
 def rewrite(address: Address, path: Path) -> tuple[list[str], list[str]]:
-    """Change settings, rewrite twice, and give the lines before and after the signature."""
+    """Change settings, rewrite twice, and return the lines before and after the signature."""
     with Wire(address) as wire:
         for change in (
             "maxmemory 3gb maxmemory-policy allkeys-lru",

@@ -1,4 +1,4 @@
-"""Random sequences of calls are answered by our server as by real Redis (`fuzz.py`)."""
+"""Our server and real Redis reply the same to random command sequences (`fuzz.py`)."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ def test_sequences_end_alike(part: int, runner: Runner) -> None:
 
 @pytest.mark.redis
 def test_a_difference_is_found_and_made_small(runner: Runner) -> None:
-    """Our server is asked for another command than the real one, in the middle of a sequence."""
+    """Insert a command whose replies must differ into the middle of a sequence."""
     long = plan(5, ("strings",))
     odd = (Step(0, (b"CLIENT", b"ID")),)  # two servers, two ids
     whole = replace(long, atoms=(*long.atoms[:20], odd, *long.atoms[20:]))

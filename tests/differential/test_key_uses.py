@@ -1,6 +1,6 @@
-"""Every listed call touches each key as often as it does in Redis.
+"""Every call in `calls/` accesses each key as often as it does in Redis.
 
-With a log factor of 0 the LFU counter counts every lookup, so OBJECT FREQ shows them.
+With a log factor of 0, the LFU counter counts every lookup, so OBJECT FREQ shows the accesses.
 """
 
 from __future__ import annotations
@@ -46,7 +46,7 @@ def counters(wire: Wire) -> dict[bytes, int]:
 
 
 def uses(case: Case, address: Address) -> list[dict[bytes, int]]:
-    """For each call, by how much it changed the counter of each key; a new key starts from 0."""
+    """Return each call's change to every key's LFU counter; a new key starts from 0."""
     changes, before = [], {}
     with Wire(address) as wire, Wire(address) as observer:
         wire.call(b"FLUSHALL")
@@ -64,7 +64,7 @@ def differences(case: Case, servers: tuple[Address, Address]) -> list[str]:
     found = []
     for call, expected, got in zip(case.calls, real, ours, strict=True):
         if expected.keys() != got.keys():
-            break  # a short expiry or a random choice has parted the two servers
+            break  # a short expiry or a random choice made the servers diverge
         if expected != got:
             found.append(f"{case} line {call.line} {call.words}: real {expected}, ours {got}")
     return found

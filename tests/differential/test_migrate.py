@@ -1,4 +1,4 @@
-"""MIGRATE between ours and real ones, in every order: the same answers, and the same keys after."""
+"""MIGRATE between our server and real Redis gives the same replies and keys in every direction."""
 
 from __future__ import annotations
 
@@ -52,7 +52,7 @@ def expected(servers):
 
 
 def migrated(source: Address, target: Address, other: Address) -> list[object]:
-    """What a script of migrations answers, and what is where after it."""
+    """Run a series of MIGRATE calls, and return the replies and the resulting key states."""
     said: list[object] = []
 
     def call(wire: Wire, *words: bytes) -> None:
@@ -137,7 +137,7 @@ def test_nobody_is_served_while_keys_move(servers):
 
 
 def with_one_connection(source: Address, target: Address) -> list[object]:
-    """What is said, and how many connections the target has had: most migrations share one."""
+    """Return the replies and the target's connection counts; most migrations share a connection."""
     said: list[object] = []
     port = b"%d" % target.port
     with Wire(source) as at, Wire(target) as there:
@@ -155,7 +155,7 @@ def with_one_connection(source: Address, target: Address) -> list[object]:
             move(b"k", database, b"REPLACE")
         connections()
         there.call(b"CLIENT", b"KILL", b"TYPE", b"normal", b"SKIPME", b"yes")
-        move(b"k", b"0", b"REPLACE")  # finds the connection broken, and makes another one
+        move(b"k", b"0", b"REPLACE")  # finds the connection broken and reconnects
         connections()
         move(b"k", b"99", b"REPLACE")
         move(b"k", b"0", b"REPLACE", b"AUTH", b"x")
@@ -189,7 +189,7 @@ def with_one_connection(source: Address, target: Address) -> list[object]:
 
 @pytest.mark.redis
 def test_connections_are_kept_and_transactions_wait():
-    """Also: the append-only file has the deletions, among the other writes of a transaction."""
+    """The AOF must also record the deletions among the other writes of a transaction."""
     found, files = {}, {}
     for kind, start in KINDS.items():
         with (

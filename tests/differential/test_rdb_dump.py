@@ -1,4 +1,4 @@
-"""DUMP and RESTORE: payloads cross both ways, and damaged ones are refused by both."""
+"""DUMP and RESTORE payloads are interchangeable with real Redis, and both reject corrupt ones."""
 
 from __future__ import annotations
 
@@ -54,7 +54,7 @@ def test_payloads_cross_both_ways(real, ours):
         real(
             "RESTORE", b"back", real("PTTL", key).replace(b"-1", b"0"), ours("DUMP", key), "REPLACE"
         )
-        real("RESTORE", b"self", 0, real("DUMP", key), "REPLACE")  # what it makes of its own
+        real("RESTORE", b"self", 0, real("DUMP", key), "REPLACE")  # Redis's own round trip
         digests = {digest_of(real, key), digest_of(real, b"back"), digest_of(ours, key)}
         encodings = {
             talk("OBJECT", "ENCODING", name)
@@ -73,10 +73,10 @@ def test_payloads_cross_both_ways(real, ours):
 @pytest.mark.parametrize("compressed", [True, False])
 @pytest.mark.parametrize("fill_size", ["-2", "3", "-1"])
 def test_payloads_are_those_of_a_real_server(compressed, fill_size):
-    """All but those whose order depends on what Redis has in memory, or which know the time.
+    """Compare all payloads except those that depend on memory layout or contain timestamps.
 
-    Compressed ones are compared by their length: Redis does not clear the table by which it looks
-    for what comes again, so it does not always find the same.
+    Compressed payloads are compared by length. Redis does not clear its LZF hash table between
+    calls, so it does not always find the same matches.
     """
     options = (
         *("--rdbcompression", "yes" if compressed else "no"),
@@ -106,7 +106,7 @@ def test_payloads_are_those_of_a_real_server(compressed, fill_size):
 
 
 def changes_of_a_stream(random):
-    """Commands that add entries to a stream, delete and trim them."""
+    """Yield commands that add, delete and trim the entries of a stream."""
     ids, last = [], 0
     yield "CONFIG", "SET", "stream-node-max-entries", random.choice((3, 10, 100))
     for _ in range(random.randint(5, 120)):
@@ -168,11 +168,10 @@ def test_payloads_of_every_encoding_are_read(name, ours):
 
 
 def test_damaged_payloads_are_refused_by_both(real, ours):
-    """Where both take one they make the same of it; what we take, Redis takes.
+    """Redis accepts every payload that we accept, and both restore the same value.
 
-    It also takes some that we do not: streams whose ids fall or that count their entries wrong,
-    sorted sets in which a text that is no number stands for a score, and compressed strings that
-    say to be empty and are not.
+    Redis also accepts some that we reject: streams with decreasing IDs or wrong entry counts,
+    sorted sets with a non-numeric score, and compressed strings that claim to be empty but are not.
     """
     random = Random(23)
     ours("FLUSHALL")
@@ -193,7 +192,7 @@ def test_damaged_payloads_are_refused_by_both(real, ours):
         theirs, mine = real.call(*words), ours.call(*words)
         if (
             body and body[0] >= Type.SET_LISTPACK
-        ):  # damaged into a type of later versions, which we know
+        ):  # corrupted into a type of a later version, which we support
             assert theirs.text == b"ERR Bad data format", bytes(body)
         elif mine.text == b"OK":
             assert theirs.text == b"OK", bytes(body)
@@ -214,7 +213,7 @@ def test_damaged_payloads_are_refused_by_both(real, ours):
 
 
 def ours_of(real: Talk, ours: Talk, name: bytes) -> bytes | None:
-    """Our payload of a key of the real server."""
+    """Copy a key from the real server to ours, and return our DUMP payload for it."""
     ours("RESTORE", name, 0, real("DUMP", name), "REPLACE")
     payload = ours("DUMP", name)
     assert isinstance(payload, bytes)
@@ -222,14 +221,14 @@ def ours_of(real: Talk, ours: Talk, name: bytes) -> bytes | None:
 
 
 def claims_much(body: bytearray) -> bool:
-    """Whether it says to have so many elements that a real server is long busy making room."""
+    """Return whether the payload declares enough elements to stall a real server's allocation."""
     data = bytes(body) + bytes(9)
     written_singly = data[0] in {Type.SET, Type.ZSET, Type.HASH, Type.ZSET_2}
     return written_singly and data[1] in {0x80, 0x81} and read_length(data, 1)[0] > 1 << 20
 
 
 def damage(body: bytearray, random: Random) -> None:
-    """Flip bits, change bytes, cut, and insert."""
+    """Flip bits, change bytes, truncate, and insert bytes."""
     for _ in range(random.choice([1, 1, 2, 5])):
         if not body:
             return

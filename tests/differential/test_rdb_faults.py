@@ -1,4 +1,4 @@
-"""Damaged files: refused here where they are refused there, and in the same words."""
+"""Corrupt RDB files are rejected as by real Redis, with the same messages."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ _STAMP = re.compile(r"^\d+:[A-Z] .*? [*#.-] ")
 
 
 def read(data: bytes) -> tuple[RdbReader, RdbError | None]:
-    """A reader that has read a file as far as possible, and what was wrong with it."""
+    """Read as much of a file as possible, and return the reader and its error, if any."""
     reader = RdbReader(Recorder(), databases=16)
     try:
         reader.feed(data)
@@ -39,9 +39,9 @@ def read(data: bytes) -> tuple[RdbReader, RdbError | None]:
 
 
 def report(data: bytes) -> tuple[int, list[str]]:
-    """Our report of a file, as `checked` gives that of redis-check-rdb."""
+    """Return our report on a file, in the format of `run_check_rdb`."""
     reader, error = read(data)
-    # All keys of the files here that expire have expired, but those of the year 2096.
+    # Every key with an expiry in these files has expired, except those set to the year 2096.
     expired = reader.progress.expiring
     return int(error is not None), checker_report("checked.rdb", reader, error, expired)
 
@@ -76,7 +76,7 @@ def test_report_of_a_whole_file(tmp_path):
 
 
 def stream_with(**changes: object) -> bytes:
-    """A stream with something wrong."""
+    """Serialize the sample stream with some fields replaced."""
     data = StreamData(**{name: getattr(STREAM, name) for name in STREAM.__slots__} | changes)
     return b"".join(write_stream(data, STREAM.nodes, len(STREAM.nodes)))
 
@@ -127,9 +127,9 @@ def test_reports_of_damaged_streams(name, tmp_path):
     assert report(data)[0] == 1
 
 
-# The checker loads no functions, looks into the data of modules, and takes any database.
+# The checker does not load functions, but it parses module data and accepts any database number.
 _SERVER_ONLY = {"library", "module", "module's data", "database"}
-# What a server finds only with `sanitize-dump-payload yes`, and its checker always.
+# Faults that a server detects only with `sanitize-dump-payload yes`, but the checker always does.
 _SANITIZED_ONLY = {"twice in a hash", "intset"}
 
 
@@ -140,7 +140,7 @@ def test_reports_of_faults(name, tmp_path):
 
 
 def logged_by_real(folder: Path, data: bytes) -> list[str]:
-    """What a server logs that is to load a file, until it exits."""
+    """Start a real server on a file, and return what it logs until it exits."""
     program = shutil.which("redis-server")
     if program is None:
         pytest.skip("redis-server is not installed (Debian package redis-server)")
@@ -167,9 +167,9 @@ def test_what_a_server_logs(name, tmp_path):
 
 
 def test_flipped_bits_are_refused_by_both(tmp_path):
-    """What one refuses, the other does; mostly in the same words.
+    """Both checkers reject every file, mostly with the same message.
 
-    Not always: we find ids of a stream out of order, and Redis does not look.
+    The messages sometimes differ, because we detect out-of-order stream IDs and Redis does not.
     """
     random = Random(17)
     same = 0

@@ -1,4 +1,4 @@
-"""Whole files: what a real server writes is read here, and what is written here, there."""
+"""RDB files are interchangeable: we load those of real Redis, and it loads ours."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ from tests.wire.rdb.handmade import OLD_ENCODINGS, file_of, key_of, read
 
 pytestmark = pytest.mark.redis
 
-# What 7.0 writes; the others are of older versions, and made by hand below.
+# The types that Redis 7.0 writes. Files with older types are built by hand below.
 WRITTEN_TYPES = {
     *(Type.STRING, Type.SET, Type.ZSET_2, Type.HASH, Type.SET_INTSET, Type.HASH_LISTPACK),
     *(Type.ZSET_LISTPACK, Type.LIST_QUICKLIST_2, Type.STREAM_LISTPACKS_2),
@@ -38,7 +38,7 @@ FACTS = {"redis-ver": "7.0.15", "redis-bits": 64, "ctime": NOW_MS // 1000, "aof-
 
 @pytest.fixture(scope="module")
 def files(tmp_path_factory) -> dict[str, tuple[bytes, bytes]]:
-    """By configuration, the file that a real server wrote and the digest of its data."""
+    """The file that a real server wrote and its dataset digest, for each configuration."""
     return {
         name: saved_by_real(tmp_path_factory.mktemp("real"), *options)
         for name, options in CONFIGURATIONS.items()
@@ -46,7 +46,7 @@ def files(tmp_path_factory) -> dict[str, tuple[bytes, bytes]]:
 
 
 def streams_of(talk: Talk) -> dict[str, Reply]:
-    """All there is to know of the streams."""
+    """Return XINFO STREAM FULL for each stream."""
     names = ("stream", "emptied", "groups only", "large entries")
     found = {}
     for name in names:
@@ -108,7 +108,7 @@ def test_what_is_written_here_is_read_there(name, files, tmp_path):
 
 @pytest.mark.parametrize("name", ["default", "nothing packed", "all packed"])
 def test_encodings_after_loading(name, files, tmp_path):
-    """Every key gets the encoding here that it gets there, under the same limits."""
+    """With the same limits, every key gets the same encoding on both servers."""
     data, _ = files[name]
     different = []
     with (
@@ -150,7 +150,7 @@ def test_old_encodings_are_read_as_a_real_server_reads_them(name, tmp_path):
 
 
 def test_expired_keys(tmp_path):
-    """A master leaves them out, a replica keeps them for its master to delete."""
+    """A master drops expired keys, while a replica keeps them for its master to delete."""
     engine = Engine(16, lambda: NOW_MS, Random(0))
     engine.databases[0].values.update({b"gone": b"x", b"stays": b"y", b"edge": b"z"})
     engine.databases[0].expires.update({b"gone": NOW_MS - 1, b"edge": NOW_MS})

@@ -1,7 +1,7 @@
-"""Random bytes as a client might send them: requests, most of them damaged, cut into chunks.
+"""Generate random client input: RESP requests, mostly corrupted, split into chunks.
 
-The same seed gives the same bytes. The requests are such that both servers answer them alike
-whenever they are asked.
+The same seed gives the same bytes. The requests are chosen so that both servers reply identically
+regardless of timing.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ _CLIENT_ID = re.compile(rb"\$2\r\nid\r\n:\d+")
 
 
 def request(*words: bytes) -> bytes:
-    """A request in the form that clients use."""
+    """Encode a request as a RESP array of bulk strings."""
     return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%b\r\n" % (len(w), w) for w in words)
 
 
@@ -84,7 +84,7 @@ PIECES = (
 
 
 def damaged(random: Random) -> bytes:
-    """Some requests in a row, with up to three mistakes."""
+    """Return several concatenated requests with up to three corruptions."""
     data = b"".join(random.choice(REQUESTS) for _ in range(random.randint(1, 12)))
     for _ in range(random.choice([0, 0, 1, 1, 2, 3])):
         at = random.randrange(len(data) + 1)
@@ -95,7 +95,7 @@ def damaged(random: Random) -> bytes:
 
 
 def chunks(random: Random, data: bytes) -> list[bytes]:
-    """The same bytes whole, in pieces, or one by one."""
+    """Split the data into one chunk, random chunks, or single bytes."""
     size = random.choice([len(data) or 1, 1, 30])
     cut = []
     while data:
@@ -106,11 +106,11 @@ def chunks(random: Random, data: bytes) -> list[bytes]:
 
 
 def answer_to(address: Address, sent: list[bytes]) -> bytes:
-    """Everything a server sends for some chunks, after which we send no more."""
+    """Send the chunks, half-close the connection, and return everything the server sends."""
     received = b""
     with socket.create_connection((address.host, address.port), TIMEOUT_S) as connection:
         connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        with contextlib.suppress(OSError):  # it may end the connection before we are done
+        with contextlib.suppress(OSError):  # the server may close the connection first
             for chunk in sent:
                 connection.sendall(chunk)
             connection.shutdown(socket.SHUT_WR)

@@ -1,4 +1,4 @@
-"""Whatever a client does to our server, the others are served, and nothing of it is left."""
+"""A misbehaving client neither blocks other clients nor leaks resources in our server."""
 
 from __future__ import annotations
 
@@ -61,7 +61,7 @@ def resident_mb(address: Address) -> float:
 
 @contextlib.contextmanager
 def sending(connection: socket.socket, data: bytes) -> Iterator[None]:
-    """Send in the background, for who sends more than fits into buffers has to be read as well."""
+    """Send from a thread, so that the caller can read replies while the buffers are full."""
     sender = threading.Thread(target=connection.sendall, args=(data,))
     sender.start()
     yield
@@ -158,7 +158,7 @@ def test_who_never_says_the_password_and_never_reads() -> None:
         with connect(guarded) as silent:
             silent.settimeout(0.2)
             with contextlib.suppress(OSError):
-                while True:  # until the server takes no more of it
+                while True:  # until the server stops accepting input
                     silent.sendall(request(b"AUTH", b"no") * 1000)
             wait_for(lambda: len((other.call(b"CLIENT", b"LIST").text or b"").splitlines()) == 1)
         assert other.call(b"PING").text == b"PONG"

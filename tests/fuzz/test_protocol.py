@@ -1,4 +1,4 @@
-"""Random bytes get the answer of real Redis, byte for byte, and nobody else notices."""
+"""Random bytes get the same reply as from real Redis, and do not affect other clients."""
 
 from __future__ import annotations
 

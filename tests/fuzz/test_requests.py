@@ -1,4 +1,4 @@
-"""The quick parser of requests and the careful one agree on whatever bytes in whatever chunks."""
+"""The hiredis and pure Python request parsers agree on any bytes, however they are chunked."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ SEEDS_PER_PART = 2000
 
 
 def parsed(parser: RequestParser, sent: list[bytes]) -> tuple[list[list[bytes]], str | None]:
-    """What a parser makes of some chunks: commands, and the error that ends them."""
+    """Feed chunks to a parser, and return the commands and the protocol error, if any."""
     commands: list[list[bytes]] = []
     for chunk in sent:
         try:

@@ -1,4 +1,4 @@
-"""A server that cannot start says why, as Redis does; one that is told to stop does so at once."""
+"""The server reports startup failures as Redis does, and shuts down promptly on a signal."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ _IN_GOOD_ORDER = re.compile("pid=|oO0OoO0|monotonic clock|Running mode|Configura
 
 
 def complaints(argv: list[str], folder: Path) -> tuple[int, list[str]]:
-    """The exit code of a server that does not start, and what its log says of it."""
+    """Return the exit code and the error log lines of a server that fails to start."""
     run = subprocess.run(argv, cwd=folder, capture_output=True, check=False)
     lines = _BEFORE_TEXT.sub("", run.stdout.decode()).splitlines()
     return run.returncode, [line for line in lines if line and not _IN_GOOD_ORDER.search(line)]
@@ -58,7 +58,8 @@ def test_where_it_cannot_listen(options: list[str], tmp_path: Path) -> None:
 def test_signals_end_it(names: list[str], tmp_path: Path) -> None:
     with our_server("--logfile", str(tmp_path / "log")) as ours:
         with socket.create_connection((HOST, ours.port)) as client:
-            # It answers when it has read both: if a client is not read, its connection is reset.
+            # The reply shows that the server has read both commands. Unread input would cause a
+            # reset.
             client.sendall(b"PING\r\nBLPOP nothing 0\r\n")
             assert client.recv(10) == b"+PONG\r\n"
             started = time.monotonic()
@@ -70,5 +71,5 @@ def test_signals_end_it(names: list[str], tmp_path: Path) -> None:
     log = (tmp_path / "log").read_text(encoding="utf-8")
     assert f"Received {names[0]} scheduling shutdown..." in log
     assert "Traceback" not in log
-    # A second SIGINT, if it comes in time, ends it on the spot and not in good order.
+    # A second SIGINT, if it arrives in time, exits immediately without a clean shutdown.
     assert code == (1 if "You insist... exiting now." in log else 0)

@@ -1,4 +1,7 @@
-"""Inputs for parsers. Random bytes rarely get past the first check, so most are damaged samples."""
+"""Hypothesis strategies for parser input.
+
+Random bytes rarely get past the first check, so most inputs are corrupted samples.
+"""
 
 from hypothesis import strategies as st
 
@@ -14,7 +17,7 @@ words = st.sampled_from(AWKWARD_WORDS) | st.binary(max_size=6)
 
 @st.composite
 def damaged(draw, samples):
-    """A sample with up to three bytes or stretches replaced, removed or inserted."""
+    """A sample with up to three byte ranges replaced, removed or inserted."""
     data = draw(samples)
     for _ in range(draw(st.integers(1, 3))):
         start = draw(st.integers(0, len(data)))
@@ -40,5 +43,5 @@ def edited(draw, samples):
 
 
 def any_input(samples):
-    """Everything that a parser of such samples must survive."""
+    """Edited samples, corrupted samples and random bytes, all of which a parser must survive."""
     return edited(samples) | damaged(samples) | st.binary(max_size=50)

@@ -1,4 +1,4 @@
-"""The cluster bus: round trips hold, and any bytes give a message or an error of the bus."""
+"""Cluster bus codec: messages round-trip, and any bytes give a message or a bus error."""
 
 import contextlib
 from itertools import pairwise

@@ -70,7 +70,7 @@ def values(config):
 
 
 def check_redis_conf(text, folder):
-    """The text is refused with a report, or CONFIG REWRITE keeps all of its values."""
+    """Check that the text is rejected with a message, or CONFIG REWRITE keeps its values."""
     try:
         config = Config.from_text(text, directory=folder)
     except ConfigError as error:

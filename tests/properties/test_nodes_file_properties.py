@@ -13,7 +13,7 @@ ports = st.integers(0, 65535)
 
 @st.composite
 def files(draw):
-    """A file as a node writes it."""
+    """A valid `nodes.conf`, as a node writes it."""
     names = [letter * 40 for letter in "abcde"[: draw(st.integers(1, 5))]]
     masters = names[: draw(st.integers(1, len(names)))]
     myself = draw(st.sampled_from(names))

@@ -65,7 +65,7 @@ def setup_names(original):
 
 
 def check(reader, text):
-    """The text is refused in one short line, or what it says can be saved and shown as code."""
+    """Check that the text is rejected with a short error, or round-trips and renders as code."""
     try:
         read = reader.from_json(text)
     except ValueError as error:

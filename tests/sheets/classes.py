@@ -1,4 +1,4 @@
-"""Students for tests: their seeds, and their answers from the solutions of a sheet's notebook."""
+"""Test helpers that create a student's sheet and run the answer cells of its notebook."""
 
 from redislab.sheets import Sheet, notebooks
 from redislab.sheets.catalog import SHEETS, entry
@@ -9,12 +9,12 @@ EDITIONS = [(name, n + 1) for name, each in SHEETS.items() for n in range(each.e
 
 
 def sheet_of(name, student, edition=None):
-    """The sheet of a student."""
+    """Return the sheet of a student."""
     return Sheet(name, student=str(student), seed=seed_of(KEY, name, str(student)), edition=edition)
 
 
 def solutions(sheet):
-    """The answers that the solutions of the sheet's source give for a student's numbers."""
+    """Run the solution cells of the source with a student's numbers; return the answers."""
     names = {"sheet": sheet}
     for cell in notebooks.source(entry(sheet.entry.name), sheet.edition)["cells"]:
         if notebooks.question_of(cell):
@@ -23,7 +23,7 @@ def solutions(sheet):
 
 
 def unanswered(sheet):
-    """What a student's notebook has before anything was answered."""
+    """Return the answer variables of a student's untouched notebook."""
     names = {"sheet": sheet}
     for cell in notebooks.for_student(entry(sheet.entry.name), sheet)["cells"]:
         if notebooks.question_of(cell):

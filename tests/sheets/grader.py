@@ -1,7 +1,7 @@
-"""The real nbgrader, in a folder of its own, and a course that it grades.
+"""Install the real nbgrader in a separate folder, and run it on a test course.
 
-nbgrader brings a second notebook server with extensions for the first one, which nobody wants in
-the environment that the book runs in. Without what only those need it is four small packages.
+nbgrader depends on a second notebook server and on server extensions, which should stay out of the
+book's environment. Without those dependencies, it needs only four small packages.
 """
 
 import csv
@@ -18,7 +18,7 @@ PACKAGES = ("nbgrader==0.9.6", "alembic==1.20.1", "Mako==1.4.3", "RapidFuzz==4.0
 
 
 def install():
-    """Put nbgrader into its folder if it is not there; returns why that failed, or nothing."""
+    """Install nbgrader into its folder if needed. Return an error message, or ""."""
     if (FOLDER / "complete").exists():
         return ""
     shutil.rmtree(FOLDER, ignore_errors=True)
@@ -36,11 +36,11 @@ def install():
 
 
 class Course:
-    """A folder of nbgrader's with one assignment.
+    """An nbgrader course folder with one assignment.
 
     Args:
-        folder: an empty one.
-        assignment: its name.
+        folder: An empty folder.
+        assignment: The name of the assignment.
     """
 
     def __init__(self, folder, assignment):
@@ -56,7 +56,7 @@ class Course:
         path.write_text(text, encoding="utf-8")
 
     def run(self, command):
-        """Run nbgrader; returns what it has logged."""
+        """Run an nbgrader command and return its log."""
         # It looks for `alembic` on the PATH, and for Jupyter's files at home.
         paths = [str(FOLDER / "bin"), str(Path(sys.executable).parent), os.environ["PATH"]]
         done = subprocess.run(
@@ -79,7 +79,7 @@ class Course:
         return () if command == "export" else (self.assignment,)
 
     def scores(self):
-        """The points of each student, and how many there are."""
+        """Return each student's score and maximum score."""
         self.run("export")
         with (self.folder / "grades.csv").open(encoding="utf-8", newline="") as file:
             return {

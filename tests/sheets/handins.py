@@ -1,4 +1,4 @@
-"""Build hand-ins for tests of matching: tiny notebooks, platform file names and zip files."""
+"""Build submissions for matching tests: tiny notebooks, platform file names and zip files."""
 
 import io
 import json
@@ -41,7 +41,7 @@ def write(folder, files):
 
 
 def settled(source, students, **options):
-    """Return the pile and the grades by ID. A notebook earns what its cell `worth N` says."""
+    """Return the batch and the grades by ID. A notebook with a cell `worth N` earns N points."""
     pile = sort_out(source, KEY, students, **options)
     graded = []
     for task in pile.tasks:

@@ -23,7 +23,7 @@ def nested(depth):
 
 
 def patched(offset, data):
-    """Return GOOD with a field of its central directory changed."""
+    """Return VALID_ZIP with a field of its central directory changed."""
     at = GOOD.index(b"PK\x01\x02") + offset
     return GOOD[:at] + data + GOOD[at + len(data) :]
 

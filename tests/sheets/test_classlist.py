@@ -1,4 +1,4 @@
-"""Class lists as people save them."""
+"""Parsing class lists in various encodings and formats, and deriving seeds."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Every question of the newest editions: guesses earn nothing, and more work earns more."""
+"""Fairness of the newest editions: guesses earn nothing, and more correct work earns more."""
 
 from collections import Counter
 from functools import cache
@@ -25,7 +25,7 @@ def student(name, number):
 
 
 def guesses(question, answers):
-    """The constants with the best chances: other students' answers, and extremes."""
+    """Return the most promising constant guesses: other students' answers, and extremes."""
     if isinstance(question.form, Choice):
         return list(question.form.letters)
     distinct = sorted(set(answers))

@@ -1,4 +1,4 @@
-"""Answers as students type them."""
+"""Parsing answers as students type them."""
 
 from decimal import Decimal
 from fractions import Fraction

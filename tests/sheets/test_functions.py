@@ -63,7 +63,7 @@ WAITS = {
     "blocked": "end = t.perf_counter() + 6.5\n while t.perf_counter() < end: r.blpop('none', 7)",
 }
 
-# An expression, and what stock redis-py makes of it.
+# An expression, and its result with stock redis-py.
 USES = {
     "wait": ("r.set('a', 1), r.wait(1, 500), r.execute_command('WAIT', 1, 500)", (True, 1, 1)),
     "keywords": ("r.set(name='a', value=1, ex=9), r.wait(num_replicas=1, timeout=9)", (True, 1)),

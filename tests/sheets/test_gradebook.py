@@ -1,4 +1,4 @@
-"""The files that go back into Canvas, Moodle and Blackboard."""
+"""Gradebook files for import into Canvas, Moodle and Blackboard."""
 
 import pytest
 
@@ -28,7 +28,7 @@ Participant 6,Max Roy,max@example.edu,No submission,,100.00,Yes,,-,
 
 
 def exported(tmp_path, text, points, item="Sheet 3", **options):
-    """The lines of the file, and its notes as one text. The sheet has 25 points."""
+    """Export a 25-point sheet; return the lines of the file and the joined notes."""
     path = tmp_path / "class.csv"
     path.write_text(text, encoding="utf-8")
     result = export(read_roster(path), item, 25, points, **options)

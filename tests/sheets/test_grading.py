@@ -1,4 +1,4 @@
-"""Notebooks as they come back: solved, broken, hostile, and saved by other programs."""
+"""Grading submitted notebooks: solved, broken, hostile, and saved by other programs."""
 
 import json
 import socket
@@ -18,7 +18,7 @@ ANN, BO = Student("4711", "Ann"), Student("4712", "Bo")
 
 
 def notebook_of(student, **answers):
-    """A sheet 1 as a student hands it in, with the texts of some answers."""
+    """Return a student's sheet 1 with the given answer cells filled in."""
     made = notebooks.for_student(entry("1"), sheet_of("1", student))
     for cell in made["cells"]:
         if (name := notebooks.question_of(cell)) in answers:
@@ -27,7 +27,7 @@ def notebook_of(student, **answers):
 
 
 def right(student, name):
-    """A line with the right answer."""
+    """Return a line of code that assigns the correct answer."""
     return f"{name} = {sheet_of('1', student).solved(name).answer!r}"
 
 

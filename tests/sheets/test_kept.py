@@ -1,10 +1,10 @@
-"""Sheets that were handed out once are graded as they were made.
+"""Regression tests that sheets already handed out keep their numbers and answers.
 
-`kept/` has a solved sheet of each edition, with the answers written down. If one loses points here,
-a change has given students of that edition other numbers or other answers: keep the old question,
-and put the new one into a new edition (`redislab/sheets/catalog.py`).
+`kept/` has a solved sheet of each edition, with literal answers. If one loses points here, a change
+has altered that edition's numbers or answers: keep the old question, and put the new one into a new
+edition (`redislab/sheets/catalog.py`).
 
-`python -m tests.sheets.test_kept` writes those that are missing.
+`python -m tests.sheets.test_frozen_editions` writes the missing sheets.
 """
 
 import json
@@ -55,7 +55,7 @@ def numbers_in(notebook):
 
 
 def write(name, edition):
-    """Keep a sheet of today, with the right answers written down."""
+    """Save a sheet from the current code, with the correct answers filled in."""
     sheet = sheet_of(name, "a student of today", edition)
     made = notebooks.for_student(SHEETS[name], sheet)
     for cell in made["cells"]:

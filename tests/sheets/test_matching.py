@@ -1,4 +1,4 @@
-"""Who gets which grade: platform file names, namesakes, copies, strangers and versions."""
+"""Matching files to students: platform file names, namesakes, copies, outsiders and versions."""
 
 import itertools
 import unicodedata

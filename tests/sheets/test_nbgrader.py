@@ -1,4 +1,4 @@
-"""The real nbgrader makes an assignment of each sheet, and grades it as we do."""
+"""The real nbgrader generates an assignment from each sheet and grades it like our grader."""
 
 import pytest
 
@@ -51,7 +51,7 @@ def test_nbgrader_generates_and_grades_each_source(name, tmp_path):
 
     course.put(released, "submitted", "nothing")
     course.put(source, "submitted", "everything")
-    # A student whose numbers are others: the cell that names the seed stays as it was handed in.
+    # A student with different numbers: nbgrader keeps the submitted cell that sets the seed.
     own = notebooks.dumps(notebooks.for_student(entry, Sheet(name, student="7", seed="7")))
     course.put(own, "submitted", "own")
     course.put(notebooks.dumps(solved_noisily(entry)), "submitted", "solved")

@@ -1,4 +1,4 @@
-"""Functions that students write: correct variants get full marks, and near misses get a part."""
+"""Student functions: correct variants get full marks, and near misses get partial credit."""
 
 import time
 from contextlib import suppress

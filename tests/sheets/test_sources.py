@@ -1,4 +1,4 @@
-"""The notebooks of the sheets, and what is made of them."""
+"""The source notebooks of the sheets, and the variants generated from them."""
 
 import json
 import re

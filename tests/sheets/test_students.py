@@ -1,4 +1,4 @@
-"""Fifty students: each has numbers of their own, and the solutions are right for all of them."""
+"""Fifty students get distinct numbers, and the solutions are correct for all of them."""
 
 from itertools import combinations
 

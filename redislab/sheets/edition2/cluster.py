@@ -1,4 +1,4 @@
-"""Sheet 4, second edition: key names of one's own, wider ranges, and partial credit."""
+"""Sheet 4, second edition: personal key names, wider ranges, and partial credit."""
 
 from __future__ import annotations
 

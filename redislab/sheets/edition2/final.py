@@ -58,7 +58,7 @@ def _lose_messages(lab: ReplicationLab, *, reply_to: str, request_after: str) ->
     server = lab.master
     observer = lab.client(server, at=OBSERVER, decode_responses=True)
     lab.delay(CLIENT, server, _DELAY_SECONDS)
-    # At once, the reply is in flight. One delay later, the next request is.
+    # Dropping at once loses the reply. Dropping one delay later loses the next request.
     pending = [(reply_to, 0.0), (request_after, 1.2 * _DELAY_SECONDS)]
     ends = lab.now + 60
 

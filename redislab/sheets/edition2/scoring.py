@@ -19,19 +19,19 @@ from redislab.worlds.base import WorldError
 Trial = Callable[[Numbers, str], Verdict]
 
 _START_ERRORS = (StartupExit, WorldError, ConfError, ValueError, redis.RedisError)
-_LINES_MAX = 30  # each one that is left out costs a trial
-_SHARE_OF_REPAIRED = 0.8  # of a file that is right except for an extra line that stops the program
+_LINES_MAX = 30  # each omitted line costs one trial
+_SHARE_OF_REPAIRED = 0.8  # for a correct file with one extra line that prevents startup
 _LOGIN = ("requirepass", "user")
 
 
 @dataclass(frozen=True)
 class Requirement:
-    """One thing that the text of a question asks for. All of them weigh the same.
+    """One requirement in a question's text. All requirements have equal weight.
 
     Attributes:
-        is_met: whether the answer does it.
-        problem: a sentence for the student if it does not.
-        is_personal: whether it takes one of the student's own values.
+        is_met: Whether the answer meets the requirement.
+        problem: The feedback for the student if it is not met.
+        is_personal: Whether meeting it takes one of the student's own values.
     """
 
     is_met: bool
@@ -40,9 +40,9 @@ class Requirement:
 
 
 def score(requirements: Sequence[Requirement], success: str) -> Verdict:
-    """Give the share of the requirements that are met.
+    """Score an answer by the fraction of the requirements that it meets.
 
-    A file with none of the student's own values earns nothing, since anybody's file would do.
+    A file with none of the student's own values earns nothing, since it could be anyone's.
     """
     problems = " ".join(each.problem for each in requirements if not each.is_met)
     if not problems:
@@ -53,11 +53,11 @@ def score(requirements: Sequence[Requirement], success: str) -> Verdict:
 
 
 def forgiving(program: str, trial: Trial) -> Trial:
-    """Wrap the trial of a file, so that one line that the program refuses costs only that line.
+    """Wrap the trial of a config file, so that one rejected line costs only that line.
 
     Args:
-        program: its name, for the message.
-        trial: raises one of `_START_ERRORS` if the program refuses the file.
+        program: The name of the program, for the message.
+        trial: A trial that raises one of `_START_ERRORS` if the program rejects the file.
     """
 
     def judge(numbers: Numbers, answer: str) -> Verdict:

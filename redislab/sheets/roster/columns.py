@@ -16,7 +16,7 @@ from redislab.sheets.roster.table import ClassListError, Row
 from redislab.sheets.roster.workbook import UNCALCULATED
 
 COLUMNS_SEARCHED_MAX = 50
-"""How many columns are searched for IDs by their values."""
+"""The maximum number of columns whose values are searched for IDs."""
 
 _NOT_IDS = re.compile(
     r"phone|mobil|^tel|handy|电话|手机|date|datum|birth|year|zip|postal|plz|room|score|point|total"
@@ -26,16 +26,16 @@ _NOT_IDS = re.compile(
 
 @dataclass
 class Layout:
-    """A class list's structure. Columns count from 0.
+    """The structure of a class list. Columns count from 0.
 
     Attributes:
-        titles: the rows above the headings.
-        headings: empty if the list has none.
-        rows: the rows below the headings.
-        ids: the column with the IDs, then those that stand in where it is blank.
-        names: the columns that make up a name, in order.
-        identifiers: every column that identifies a student.
-        warnings: what the instructor should know about these choices.
+        titles: The rows above the headings.
+        headings: The column headings; empty if the list has none.
+        rows: The rows below the headings.
+        ids: The ID column, followed by the fallback columns for rows where it is blank.
+        names: The columns that make up a name, in order.
+        identifiers: Every column that identifies a student.
+        warnings: Notes for the instructor about these choices.
     """
 
     titles: list[Row]
@@ -53,20 +53,20 @@ class Layout:
         return max([len(self.headings), *(len(row.cells) for row in self.rows)])
 
     def heading(self, column: int) -> str:
-        """A column's heading; "" if it has none."""
+        """Return a column's heading, or "" if it has none."""
         return self.headings[column] if column < len(self.headings) else ""
 
     def label(self, column: int) -> str:
-        """A column as messages name it."""
+        """Describe a column for use in messages."""
         heading = self.heading(column)
         return f'column {column + 1} "{heading}"' if heading else f"column {column + 1}"
 
     def under(self, headings: frozenset[str]) -> list[int]:
-        """The columns that have one of these headings."""
+        """Return the columns that have one of these headings."""
         return [at for at, each in enumerate(self.headings) if word(each) in headings]
 
     def find(self, choice: str) -> int:
-        """The column that the instructor chose by heading or by number."""
+        """Return the column that the instructor chose by heading or by number."""
         choice = choice.strip()
         if re.fullmatch(r"[0-9]{1,6}", choice) and 1 <= int(choice) <= self.width:
             return int(choice) - 1
@@ -82,7 +82,7 @@ class Layout:
         raise ClassListError(f'there is no column "{choice}"; the columns are {listed}')
 
     def values(self, column: int) -> list[str]:
-        """The filled cells of a column, without those of obvious footers."""
+        """Return the nonblank cells of a column, excluding obvious footers."""
         return [row.cell(column) for row in self._above_footers if row.cell(column)]
 
     @cached_property
@@ -118,7 +118,7 @@ def lay_out(rows: list[Row], id_column: str | None, name_column: str | None) -> 
 
 
 def _ids_by_heading(layout: Layout) -> list[int]:
-    """The columns whose headings announce IDs, the best first, without row numbers."""
+    """Return the columns with ID headings, best first, excluding row numbers."""
     ranks = {
         at: rank for at, each in enumerate(layout.headings) if (rank := id_rank(each)) is not None
     }
@@ -151,7 +151,7 @@ def _default_ids(layout: Layout, by_heading: list[int]) -> list[int]:
 
 
 def _ids_by_values(layout: Layout) -> list[int]:
-    """The columns whose values look like student numbers or addresses, whatever their headings."""
+    """Return the columns whose values look like student numbers or email addresses."""
     found = []
     for at in range(min(layout.width, COLUMNS_SEARCHED_MAX)):
         values = layout.values(at)

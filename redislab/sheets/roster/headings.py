@@ -10,13 +10,13 @@ TITLE_ROWS_MAX = 30
 
 
 def word(cell: str) -> str:
-    """A heading as it is compared: without accents, spaces, punctuation and case."""
+    """Normalize a heading by removing accents, spaces, punctuation and case."""
     text = unicodedata.normalize("NFKD", cell.casefold())
     return "".join(letter for letter in text if letter.isalnum())
 
 
 def words(text: str) -> frozenset[str]:
-    """The comparable forms of a comma-separated list of headings."""
+    """Normalize a comma-separated list of headings into a set."""
     return frozenset(word(each) for each in text.split(","))
 
 
@@ -97,7 +97,7 @@ _COMPOUND_ID = re.compile(
 
 
 def id_rank(heading: str) -> int | None:
-    """How good an ID the column under this heading is, 0 being best; None if it is no ID."""
+    """Rank a heading as an ID column, with 0 the best. Return None if it is not an ID."""
     plain = word(heading)
     for rank, group in enumerate(ID_GROUPS):
         if plain in group:
@@ -113,7 +113,7 @@ def is_known(cell: str) -> bool:
 
 
 def heading_row(rows: Sequence[Sequence[str]], chosen: Collection[str] = ()) -> int | None:
-    """The index of the row of headings, if a heading is known or `chosen` by the instructor."""
+    """Return the index of the heading row, if a heading is known or `chosen` by the instructor."""
     asked = {word(each) for each in chosen} - {""}
     best: int | None = None
     best_known: list[str] = []

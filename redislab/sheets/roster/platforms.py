@@ -18,7 +18,7 @@ _INSTITUTION = words("institution, institución, istituzione, instituição, ins
 
 
 class Format(Enum):
-    """A kind of class list. The value is how messages name it."""
+    """A kind of class list. The value is its name in messages."""
 
     PLAIN = "plain list"
     CANVAS = "Canvas gradebook"
@@ -33,7 +33,7 @@ class Format(Enum):
 
 
 def detect(headings: Sequence[str], rows: Sequence[Row]) -> Format:
-    """The format of a list with these headings and rows."""
+    """Detect the format of a list from its headings and rows."""
     plain = [word(each) for each in headings]
     if not plain or not rows:
         return Format.PLAIN
@@ -85,7 +85,7 @@ def is_points_row(row: Row, headings: Sequence[str]) -> bool:
 
 
 def added_by_platform(row: Row, headings: Sequence[str]) -> str:
-    """What a row is if the platform added it to the class; "" otherwise."""
+    """Describe a row that the platform added to the class, or return ""."""
     if is_points_row(row, headings):
         return "Canvas's Points Possible row"
     if all(re.fullmatch(r"|Muted|(Manual|Automatic) Posting.*", cell) for cell in row.cells):

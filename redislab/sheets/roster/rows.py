@@ -1,7 +1,7 @@
-"""Tell students from the titles, totals, signatures and notes around them.
+"""Distinguish student rows from the titles, totals, signatures and notes around them.
 
-A row is skipped only if it has no plausible ID, because a missing student does more harm than a
-spare sheet. The caller reports every skipped row.
+A row is skipped only if it has no plausible ID, because a missing student is worse than a spare
+sheet. The caller reports every skipped row.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ def starts_with_label(row: Row) -> bool:
 
 
 class Pattern:
-    """What most values in a column look like."""
+    """The typical kind and length of the values in a column."""
 
     def __init__(self, cells: Iterable[str]) -> None:
         values = [(kind_of(cell), cell) for cell in cells if cell and not is_label(cell)]
@@ -67,7 +67,7 @@ class Pattern:
         self.length = median_low([len(cell) for kind, cell in values if kind == self.kind] or [0])
 
     def fits(self, cell: str) -> bool:
-        """Whether a value could be one of them."""
+        """Return whether a value is plausible for the column."""
         kind = kind_of(cell)
         if not kind or not self.kind:
             return bool(kind)
@@ -79,13 +79,13 @@ class Pattern:
 
 
 def why_no_student(row: Row, student_id: str, name: str | None, pattern: Pattern) -> str:
-    """Why a row is not a student; "" if it is one, or may be one whose ID is missing.
+    """Explain why a row is not a student. Return "" if it is one, even with a missing ID.
 
     Args:
-        row: a row below the headings.
-        student_id: what it has in place of an ID.
-        name: what it has in place of a name; None if the list has no names besides the IDs.
-        pattern: of the IDs.
+        row: A row below the headings.
+        student_id: The row's value in the ID column.
+        name: The row's value in the name columns; None if the list has no names besides the IDs.
+        pattern: The pattern of the ID column.
     """
     fits = pattern.fits(student_id)
     named = any(letter.isalpha() for letter in name or "")

@@ -35,7 +35,7 @@ class Row:
     cells: tuple[str, ...]
 
     def cell(self, column: int) -> str:
-        """The text in a column; "" beyond the end of the row."""
+        """Return the text in a column, or "" beyond the end of the row."""
         return self.cells[column] if column < len(self.cells) else ""
 
     def __str__(self) -> str:
@@ -64,7 +64,7 @@ def text_rows(text: str) -> list[Row]:
 
 
 def separator_in(text: str) -> str:
-    """The separator that the text declares, else the one that gives headings or even rows."""
+    """Return the declared separator, or else the one that yields known headings or even rows."""
     declared = _declaration(text)
     if declared:
         return declared[1]
@@ -102,7 +102,7 @@ def decode(data: bytes) -> str:
 
 
 def _declaration(text: str) -> re.Match[str] | None:
-    """The first line with which a file can tell Excel its separator."""
+    """Match the `sep=` line with which a file declares its separator to Excel."""
     return re.match(r'"?sep=([^"\r\n])"?[ \t]*(?:\r\n?|\n|$)', text)
 
 

@@ -17,13 +17,13 @@ UNPACKED_BYTES_MAX = 20_000_000
 WORKSHEETS_MAX = 50
 _GAPS_MAX = 2**20  # a worksheet's height: formatting its last row leaves that many empty ones
 UNCALCULATED = "#UNCALCULATED!"
-"""Stands for a formula whose result the file does not store."""
+"""The placeholder for a formula whose result is not stored in the file."""
 
 _ADVICE = "open it in your spreadsheet program and save it as CSV or as a new .xlsx"
 
 
 def worksheets(data: bytes) -> dict[str, list[Row]]:
-    """The rows of each visible worksheet that has any, by its title."""
+    """Return the rows of each visible, nonempty worksheet, by title."""
     try:
         _check_archive(data)
         with warnings.catch_warnings():
