@@ -27,9 +27,9 @@ def key_of(told: str | None, *, may_make: bool) -> tuple[str, str]:
     """Return the course key and a message for the user, which may be empty.
 
     Args:
-        key_or_path: The key itself, or a file that contains it. None means `course.key` in the
-            current folder.
-        may_create: Whether to create `course.key` if it does not exist.
+        told: The key itself, or a file that contains it. None means `course.key` in the current
+            folder.
+        may_make: Whether to create `course.key` if it does not exist.
 
     Raises:
         KeyMissingError: There is no key, or it is empty.

@@ -26,7 +26,7 @@ def settle(
     """Return the final grades, by sheet and then in the order of the class list.
 
     Args:
-        batch: The matched submissions.
+        pile: The matched submissions.
         graded: A grade for each task of the batch, in any order.
         students: The class. By default, everyone who is named in the batch.
         overrides: The instructor's decisions.
