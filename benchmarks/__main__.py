@@ -46,15 +46,15 @@ ROWS = {
 
 def main() -> int:
     parser = argparse.ArgumentParser(prog="python -m benchmarks", description=__doc__)
-    parser.add_argument("what", nargs="*", metavar="ROWS", help=f"of {', '.join(ROWS)}; else all")
+    parser.add_argument("what", nargs="*", metavar="ROWS", help=f"{', '.join(ROWS)} (default: all)")
     parser.add_argument("--quick", action="store_true", help="fewer tests, requests and rounds")
-    parser.add_argument("--rounds", type=int, help="measurements a figure (default 5)")
-    parser.add_argument("--requests", type=int, help="requests a measurement (default 100000)")
-    parser.add_argument("--json", type=Path, metavar="FILE", help="write the rows there too")
+    parser.add_argument("--rounds", type=int, help="measurements per result (default 5)")
+    parser.add_argument("--requests", type=int, help="requests per measurement (default 100000)")
+    parser.add_argument("--json", type=Path, metavar="FILE", help="also write the results as JSON")
     options = parser.parse_args()
     for name in options.what:
         if name not in ROWS:
-            parser.error(f"no rows are called {name!r}; there are {', '.join(ROWS)}")
+            parser.error(f"unknown benchmark {name!r}; choose from {', '.join(ROWS)}")
     plan = Plan(
         rounds=options.rounds or (3 if options.quick else 5),
         requests=options.requests or (20_000 if options.quick else 100_000),
@@ -62,9 +62,9 @@ def main() -> int:
     )
     print(
         f"{platform.python_implementation()} {platform.python_version()}, "
-        f"{os.cpu_count()} cores, medians of {plan.rounds}, in turn"
+        f"{os.cpu_count()} cores, medians of {plan.rounds}, interleaved"
     )
-    print(f"{'what':<44} {'measured':>12} {'bound':>12}  reached")
+    print(f"{'benchmark':<44} {'measured':>12} {'target':>12}  reached")
     rows = []
     for name in options.what or ROWS:
         try:

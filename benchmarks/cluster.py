@@ -52,7 +52,7 @@ def _cluster(start: Callable[..., object]) -> Iterator[list[int]]:
         ends = time.monotonic() + WAIT_S
         while not all(_serves(port) for port in ports):
             if time.monotonic() > ends:
-                raise TimeoutError("the cluster does not come up")
+                raise TimeoutError("the cluster did not come up")
             time.sleep(0.1)
         yield ports
 

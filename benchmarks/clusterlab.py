@@ -32,7 +32,7 @@ LOOK_S = 0.1
 WARM = """
 import time
 from redislab.labs.cluster import ClusterLab
-with ClusterLab(seed={seed}) as lab:  # what is imported once is not what is measured
+with ClusterLab(seed={seed}) as lab:  # warm up, so that imports are not measured
     lab.writer()
     lab.run_for(1)
 began = time.process_time()
@@ -48,7 +48,7 @@ with ClusterLab(seed={{seed}}) as lab:
     writer = lab.writer(rate=10)
     began = time.process_time()
     lab.kill(old)
-    while not any(event.kind == "elected" for event in lab.told()):
+    while not any(event.kind == "elected" for event in lab.log_events()):
         lab.run_for(0.5)
         assert lab.now < 600
     print(time.process_time() - began)
@@ -65,11 +65,11 @@ def clusterlab_rows(plan: Plan) -> Iterator[Row]:
     """Measure cluster labs in `sim`, and failover downtime against real nodes."""
     seeds = range(plan.rounds)
     made = median(_printed(SIM_LAB, seed) for seed in seeds)
-    yield Row("a lab of 6 nodes in sim until all agree", made, 0.5, "at most", "s cpu")
+    yield Row("6 nodes in sim, start to convergence", made, 0.5, "at most", "s cpu")
     over = median(_printed(SIM_FAILOVER, seed) for seed in seeds)
-    yield Row("a failover in it, 15 s until down", over, 0.3, "at most", "s cpu")
+    yield Row("failover in sim, 15 s node timeout", over, 0.3, "at most", "s cpu")
     rest = _printed(SIM_REST, 0)
-    yield Row("30 nodes at rest in sim", rest, 10.0, "at least", "s/s cpu")
+    yield Row("30 idle nodes in sim", rest, 10.0, "at least", "s/s cpu")
     # Last, so that the other rows are measured even if redis-server is missing.
     yield from failover_rows(plan)
 
@@ -97,7 +97,7 @@ class _Town:
         lab.kill(old)
         while not (good := self._good(first, served)):
             if lab.now > killed + WAIT_S:
-                raise TimeoutError(f"nobody has taken the place of {old.name}")
+                raise TimeoutError(f"no replica has replaced {old.name}")
             lab.run_for(LOOK_S)
         self.gaps.append(good[0] - killed)
         lab.restart(old)

@@ -61,7 +61,7 @@ class Outcome:
     @property
     def mismatches(self) -> list[str]:
         return [
-            f"{student}: planted {planted}, found {found}"
+            f"{student}: expected {planted}, found {found}"
             for student in sorted({*self.planted, *self.found})
             if (planted := self.planted.get(student, "no row"))
             != (found := self.found.get(student, "no row"))

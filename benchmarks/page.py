@@ -76,7 +76,7 @@ def page_rows(plan: Plan) -> Iterator[Row]:
         "page, second visit: click to live frame", middle("second"), 2.5, "at most", "s", loop
     )
     yield Row("page, click on kill to the drawing", middle("kill"), 150, "at most", "ms", loop)
-    yield Row("page, virtual seconds a second", middle("speed"), 5, "at least", "s", loop)
+    yield Row("page, virtual seconds per second", middle("speed"), 5, "at least", "s", loop)
 
     def size(*names: str) -> float:
         return sum(about["sizes"][about["files"][name]] for name in names) / MB
@@ -84,10 +84,10 @@ def page_rows(plan: Plan) -> Iterator[Row]:
     common = ("loader", "script", "wasm")
     yield Row("page, loaded for the first lab", size(*common, "memory"), 16, "at most", "MB")
     small = size(*common, "first-library", "first-redislab")
-    yield Row("page, the same on slow lines", small, 9, "at most", "MB")
+    yield Row("page, the same on slow connections", small, 9, "at most", "MB")
     extra = [SITE / "_static/alive.js", SITE / "_static/alive.css", SITE / "alive/alive.json"]
     more = sum(file.stat().st_size for file in extra) / 1000
-    yield Row("page, more for readers who start no lab", more, 30, "at most", "kB")
+    yield Row("page, overhead without starting a lab", more, 30, "at most", "kB")
 
 
 def built_labs() -> Any:

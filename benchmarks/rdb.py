@@ -135,8 +135,8 @@ def rdb_rows(plan: Plan) -> Iterator[Row]:
             yield Row(title, mine / other, least, "at least", detail=detail)
     keys = SNAPSHOT_KEYS // 10 if plan.quick else SNAPSHOT_KEYS
     for what, which, every in (
-        ("begin of a snapshot", "begin", 5),
-        ("begin of a snapshot, all keys expire", "begin", 1),
+        ("start of a snapshot", "begin", 5),
+        ("start of a snapshot, all keys expire", "begin", 1),
         ("longest chunk of a snapshot", "chunks", 5),
     ):
         ms = median(_printed(SNAPSHOT, str(keys), which, str(every)) for _ in range(plan.rounds))

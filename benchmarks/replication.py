@@ -168,7 +168,7 @@ def _follow(replica: int, master: int) -> None:
         ends = time.monotonic() + WAIT_S
         while client.info("replication").get("master_link_status") != "up":
             if time.monotonic() > ends:
-                raise TimeoutError("the replica does not get its data")
+                raise TimeoutError("the replica did not finish syncing")
             time.sleep(0.002)
 
 

@@ -32,7 +32,7 @@ MEMORY_KEYS = 1_000_000
 START_CODE = """
 import time
 from redislab import SingleLab
-with SingleLab(world={world!r}) as lab:  # what is imported once is not what is measured
+with SingleLab(world={world!r}) as lab:  # warm up, so that imports are not measured
     lab.client().ping()
 begin = time.perf_counter()
 with SingleLab(world={world!r}) as lab:
@@ -215,7 +215,7 @@ def memory_rows(plan: Plan) -> Iterator[Row]:
             before = _resident(pid)
             _fill(port, keys)
             grown.append(_resident(pid) - before)
-    detail = f"{grown[0] / keys:.0f} / {grown[1] / keys:.0f} bytes a key"
+    detail = f"{grown[0] / keys:.0f} / {grown[1] / keys:.0f} bytes per key"
     what = f"memory of {keys} 10-byte string keys"
     yield Row(what, grown[0] / grown[1], 3.0, "at most", detail=detail)
 

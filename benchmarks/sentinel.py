@@ -34,7 +34,7 @@ with SentinelLab(world="sim", seed={seed}) as lab:
     old = lab.master
     began = time.perf_counter()
     lab.kill(old)
-    while not any(event.kind == "+failover-end" for event in lab.told()):
+    while not any(event.kind == "+failover-end" for event in lab.log_events()):
         lab.run_for(0.5)
         assert lab.now < 600
     print(time.perf_counter() - began)
@@ -100,7 +100,7 @@ class _Town:
             if switches and writes:
                 break
             if lab.now > killed + WAIT_S:
-                raise TimeoutError("the Sentinels name no other master")
+                raise TimeoutError("the Sentinels did not promote a new master")
             lab.run_for(LOOK_S)
         self.switches.append(min(switches) - killed)
         self.writes.append(min(writes) - killed)
@@ -148,7 +148,7 @@ def failover_rows(plan: Plan) -> Iterator[Row]:
 
 def sim_failover_row(plan: Plan) -> Row:
     seconds = median(_printed(SIM_FAILOVER.format(seed=seed)) for seed in range(plan.rounds))
-    return Row("a failover in sim, 30 s until down", seconds, 0.5, "at most", "s")
+    return Row("a failover in sim, 30 s down-after", seconds, 0.5, "at most", "s")
 
 
 def chaos_row(plan: Plan) -> Row:

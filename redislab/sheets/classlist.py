@@ -180,7 +180,7 @@ def _from_workbook(data: bytes, id_column: str | None, name_column: str | None) 
     """Read the first worksheet with a heading for IDs, else the first with any known heading."""
     sheets = worksheets(data)
     if not sheets:
-        raise ClassListError("there is no student in it")
+        raise ClassListError("it lists no students")
 
     def preference(title: str) -> int:
         try:
@@ -203,7 +203,7 @@ def _from_workbook(data: bytes, id_column: str | None, name_column: str | None) 
 
 def _from_rows(rows: list[Row], id_column: str | None, name_column: str | None) -> Roster:
     if not rows:
-        raise ClassListError("there is no student in it")
+        raise ClassListError("it lists no students")
     layout = lay_out(rows, id_column, name_column)
     patterns = {at: Pattern(layout.values(at)) for at in layout.ids}
     skipped = [(row, "a title or heading above the students") for row in layout.titles]
@@ -219,7 +219,7 @@ def _from_rows(rows: list[Row], id_column: str | None, name_column: str | None) 
             _check_id(row, column)
             found.append((row, column))
     if not found:
-        raise ClassListError("there are headings in it, and no student")
+        raise ClassListError("it has headings but no students")
     used = {column for _, column in found}
     layout.ids = [at for at in dict.fromkeys(layout.ids) if at in used]
     students = [

@@ -90,7 +90,7 @@ def to_pdf(source: Path, target: Path) -> None:
     """
     program = browser()
     if program is None:
-        raise PrintingError("there is no Chromium to make a PDF with: print the HTML page instead")
+        raise PrintingError("creating a PDF requires Chromium: print the HTML page instead")
     with tempfile.TemporaryDirectory(prefix="redislab-print-") as profile:
         done = subprocess.run(
             [
@@ -109,4 +109,6 @@ def to_pdf(source: Path, target: Path) -> None:
         )
     if done.returncode or not target.exists():
         said = done.stderr.decode(errors="replace").strip().splitlines()
-        raise PrintingError(f"{program} made no PDF: {said[-1] if said else 'no reason given'}")
+        raise PrintingError(
+            f"{program} failed to create a PDF: {said[-1] if said else 'no reason given'}"
+        )

@@ -200,7 +200,7 @@ class _Run:
 
 
 def _error_class(name: str) -> type[BaseException]:
-    if name == "EnoughError":
+    if name == EnoughError.__name__:
         return EnoughError
     if name.startswith("redis."):
         return getattr(redis.exceptions, name.removeprefix("redis."), redis.RedisError)

@@ -129,13 +129,13 @@ def _fewer_words(still: Callable[[Plan], bool], found: Finding, place: int) -> N
 
 def main() -> None:
     """Run the fuzzer from the command line."""
-    parser = argparse.ArgumentParser(description="Search for differences to real Redis.")
+    parser = argparse.ArgumentParser(description="Search for differences from real Redis.")
     parser.add_argument("--seed", type=int, default=1, help="the first seed")
-    parser.add_argument("--count", type=int, default=10**9, help="how many seeds")
-    parser.add_argument("--seconds", type=float, default=60, help="how long")
-    parser.add_argument("--families", default="", help="draw from these only, with commas")
+    parser.add_argument("--count", type=int, default=10**9, help="the number of seeds")
+    parser.add_argument("--seconds", type=float, default=60, help="the time limit")
+    parser.add_argument("--families", default="", help="comma-separated families to use")
     parser.add_argument("--without", default="", help="leave these families out")
-    parser.add_argument("--findings", type=int, default=5, help="end after as many")
+    parser.add_argument("--findings", type=int, default=5, help="stop after this many")
     options = parser.parse_args()
     families = tuple(filter(None, options.families.split(",")))
     for name in filter(None, options.without.split(",")):

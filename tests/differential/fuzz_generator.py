@@ -155,7 +155,7 @@ def _read_call(text: str) -> tuple[str, tuple[Part, ...]]:
     tokens = text.split()
     mark = tokens.pop(0) if tokens[0] in MARKS else ""
     ((parts,), rest) = _read_alternatives(tokens)
-    assert not rest, f"brackets of {text!r}"
+    assert not rest, f"unbalanced brackets in {text!r}"
     return mark, parts
 
 

@@ -72,7 +72,7 @@ def _read_call(path: Path, number: int, line: bytes) -> Call:
         marks.append(mark)
     words = split_words(line)
     if not words:
-        message = f"{path}:{number}: no call, or quotes that do not balance"
+        message = f"{path}:{number}: empty call or unbalanced quotes"
         raise ValueError(message)
     protocol = {b"@2": 2, b"@3": 3}
     return Call(

@@ -102,7 +102,7 @@ def hints(address: Address, typed: str) -> list[bytes]:
 def drawn(terminal: int) -> bytes:
     """Return the next bytes that redis-cli writes to its terminal."""
     ready, _, _ = select.select([terminal], [], [], TERMINAL_WAIT_S)
-    assert ready, "redis-cli draws nothing"
+    assert ready, "redis-cli wrote no output"
     return os.read(terminal, 65536)
 
 

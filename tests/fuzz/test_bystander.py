@@ -95,7 +95,7 @@ def test_a_flood_lets_others_through(
             served += 1
             with contextlib.suppress(TimeoutError):
                 received += len(busy.recv(1 << 20))
-        assert served > 10, "the others had to wait until it was over"
+        assert served > 10, "other clients were blocked during the flood"
 
 
 def test_requests_that_come_byte_by_byte(ours: Address) -> None:

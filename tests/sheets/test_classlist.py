@@ -11,7 +11,7 @@ CURS = (
 
 
 @pytest.mark.parametrize(
-    ("text", "encoding", "wanted"),
+    ("text", "encoding", "expected"),
     [
         ("id\n7\n8\n", "utf-8", [("7", ""), ("8", "")]),
         ("0042\n0043\n", "utf-8-sig", [("0042", ""), ("0043", "")]),
@@ -38,7 +38,7 @@ def test_lists_are_read_as_they_come(tmp_path, text, encoding, wanted):
         ("id,name\n1,Ann\n\n,Bo\n", "row 4 has no student number in column 1:  | Bo"),
         ("id,name\n7,Ann\n8,Bo\n007,Cy\n", "rows 2 and 4 are the same student"),
         ("id\n1.23E+11\n", "row 2: 1.23E+11 is what a spreadsheet makes of a long number"),
-        ("Ann,red\nBo,blue\n", "no column says who is who"),
+        ("Ann,red\nBo,blue\n", "no column identifies students"),
         ("PK\x03\x04", "save it as CSV"),
     ],
 )

@@ -79,7 +79,7 @@ def test_a_sheet_can_be_printed(folder, capsys):
 
 
 @pytest.mark.parametrize(
-    ("words", "said"),
+    ("words", "message"),
     [
         (["make", "9", "--student", "7"], "there is no sheet '9', only 1 (Measure)"),
         (["grade", "."], "there is no course.key here"),

@@ -140,8 +140,8 @@ def test_a_client_is_stock_redis_py(functions, name):
 
 @pytest.mark.parametrize("name", ENDLESS)
 def test_an_endless_loop_is_stopped_and_called_that(functions, name, monkeypatch):
-    monkeypatch.setattr("redislab.sheets.wires.REQUESTS_MAX", 500)
-    monkeypatch.setattr("redislab.sheets.wires.SECONDS_MAX", 30)
+    monkeypatch.setattr("redislab.sheets.function_host.REQUESTS_MAX", 500)
+    monkeypatch.setattr("redislab.sheets.function_host.SECONDS_MAX", 30)
     tracer = sys.gettrace()
     with pytest.raises(RuntimeError, match="endless loop"):
         run(functions[name])

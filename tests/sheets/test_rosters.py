@@ -38,7 +38,7 @@ def pairs(students):
 
 
 @pytest.mark.parametrize(
-    ("text", "encoding", "platform", "wanted"),
+    ("text", "encoding", "platform", "expected"),
     [
         (
             CANVAS,
@@ -166,7 +166,7 @@ def test_ids_are_found_by_their_values_without_known_headings(text):
 
 
 @pytest.mark.parametrize(
-    ("text", "wanted"),
+    ("text", "expected"),
     [
         ("Student,ID,SIS User ID,Section\nIda,501,70001,A\n", ["501"]),
         ("ID,Name,Email\n1,Ida,i@example.edu\n2,Max,m@example.edu\n", ["1", "2"]),
@@ -235,7 +235,7 @@ def test_columns_are_chosen_by_heading_or_number(tmp_path, id_column, name_colum
         (CANVAS, {"id_column": "Kod"}, 'no column "Kod"; the columns are 1 "Student", 2 "ID"'),
         (CANVAS, {"name_column": "0"}, 'no column "0"'),
         (CANVAS, {"id_column": "SIS User ID"}, "row 5 has no student number in column 3"),
-        ("id,name,Sheet 2\n", {}, "headings in it, and no student"),
+        ("id,name,Sheet 2\n", {}, "headings but no students"),
         ("id,id\n1,2\n", {"id_column": "id"}, "columns 1 and 2"),
         ("id,name\n,Ida\n,Max\n", {}, 'column 1 "id" is empty'),
         ("id,name\n70001,Ida\n,Max Page\n", {}, "row 3 has no student number"),

@@ -35,7 +35,7 @@ def saved(tmp_path, book, *replacements):
 
 
 @pytest.mark.parametrize(
-    ("value", "number_format", "wanted"),
+    ("value", "number_format", "expected"),
     [
         (70001, "0000000", "0070001"),
         (70001.0, "General", "70001"),

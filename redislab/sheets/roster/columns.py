@@ -100,7 +100,7 @@ def lay_out(rows: list[Row], id_column: str | None, name_column: str | None) -> 
     else:
         layout = Layout(rows[:at], rows[at].cells, rows[at + 1 :])
         if not layout.rows:
-            raise ClassListError("there are headings in it, and no student")
+            raise ClassListError("it has headings but no students")
     layout.format = detect(layout.headings, layout.rows)
     by_heading = _ids_by_heading(layout)
     if id_column:
@@ -199,7 +199,7 @@ def _unnamed_id_column(layout: Layout) -> int:
 
 def _no_id_column(first_row: Sequence[str]) -> ClassListError:
     return ClassListError(
-        "no column says who is who: give one the heading 'student id', or choose it with"
+        "no column identifies students: give one the heading 'student id', or choose it with"
         f" --id-column; the first row is {' | '.join(first_row)[:80]}"
     )
 

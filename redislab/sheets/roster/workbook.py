@@ -44,7 +44,7 @@ def _check_archive(data: bytes) -> None:
             f"it unpacks to more than {UNPACKED_BYTES_MAX // 10**6} MB, the limit of a class list"
         )
     if not any(each.filename.startswith("xl/") for each in members):
-        raise ClassListError(f"it is an archive or a document, but no .xlsx workbook: {_ADVICE}")
+        raise ClassListError(f"it is an archive or a document, not an .xlsx workbook: {_ADVICE}")
 
 
 def _read(data: bytes) -> dict[str, list[Row]]:
