@@ -1,17 +1,17 @@
-"""Fault schedules: a lab is harmed at random, with clients at work, and checked at every step.
+"""Chaos testing: inject random faults into a lab under load, and check invariants at each step.
 
-In reading order: `schedule.py` is what is done to a lab and when, as plain data; `draw.py` draws
-one from a seed. `run.py` carries a schedule out in any world, with clients that write and read
-(`clients.py` of this package), lets the lab recover and makes a report. `sentinelrun.py` says what
-that means for Sentinels, with what is watched (`sights.py`) and what must hold (`checks.py`).
-`clusterrun.py` and `clusterchecks.py` are the same for a cluster, and `stackrun.py` is a `run.py`
-for the whole stack. In `sim`, `monitor.py` watches the servers of all three. It checks replication
-and has `custody.py` record every copy of every key, from which `losses.py` explains a lost write.
-`sentinelmonitor.py` and `clustermonitor.py` add the rules of elections and slots, and `probe.py` is
-a client that checks WAIT. `shrink.py` makes a schedule that fails shorter; `command.py` is
-`redislab chaos`.
+In reading order: `schedule.py` defines a fault schedule as plain data, and `generate.py` generates
+one from a seed. `run.py` executes a schedule in any world, with clients that write and read
+(`clients.py` of this package), lets the lab recover, and builds a report. `sentinelrun.py`
+specializes it for Sentinel, with the observed state (`observations.py`) and the invariants
+(`checks.py`). `clusterrun.py` and `clusterchecks.py` do the same for a cluster, and `stackrun.py`
+is the equivalent of `run.py` for the full stack. In `sim`, `monitor.py` watches the servers of all
+three. It checks replication and has `keytracking.py` record every copy of every key, from which
+`losses.py` explains a lost write. `sentinelmonitor.py` and `clustermonitor.py` add the invariants
+of elections and slots, and `probe.py` is a client that checks WAIT. `shrink.py` minimizes a failing
+schedule, and `command.py` is `redislab chaos`.
 
-The same seed is the same schedule everywhere, and in `sim` the same history, byte for byte. The
-ideas are those of Jepsen's Maelstrom (histories with a verdict, the lost write named) and of the
+A seed gives the same schedule in every world, and in `sim` the same history, byte for byte. The
+ideas come from Jepsen's Maelstrom (histories with a verdict that names the lost write) and from the
 simulators of FoundationDB (swizzle-clogging) and TigerBeetle (checkers at every step).
 """

@@ -1,25 +1,26 @@
-"""What must hold of Sentinels whatever is done to them; each check is asked at every step.
+"""Sentinel invariants that must hold under any faults, checked at every step.
 
-- A Sentinel votes once in an epoch, also over a restart; so an epoch has one leader at most.
-- Epochs never go back: neither the greatest that a Sentinel has heard of, nor those of the
-  master's configuration and of its vote; also over a restart.
-- An epoch of the configuration belongs to one master.
-- A replica that is promoted was fit, and the best of those that were, in its leader's eyes.
+- A Sentinel votes once per epoch, even across a restart, so an epoch has at most one leader.
+- Epochs never decrease, even across a restart: neither a Sentinel's current epoch, nor the master's
+  config epoch, nor the epoch of its vote.
+- A config epoch belongs to one master.
+- A promoted replica was eligible, and the best eligible one, according to the leader's state.
 
-Three flaws of Sentinel itself are known, and only noted. A Sentinel that hears of a later epoch for
-the address that it has keeps that to itself: it is not in its file before the next change, and a
-Sentinel that ends meanwhile comes back with the earlier one. And say a leader has promoted a
-replica and waits for the others to follow it, when the next election is won by another Sentinel,
-which promotes the old master of the first. The first then hears of a later epoch with the address
-that it still has for its master: it takes over the epoch and goes on, and in the end it names its
-own replica with an epoch in which another one was promoted. A hello of the same epoch changes
-nobody's mind, so both are named until the next failover (`sentinelProcessHelloMessage` of
-Redis 7.0). Last, a candidate that hears of a later epoch counts the votes of that one, but leads
-with the epoch in which it stood (`sentinelGetLeader`), which may have a leader already.
+Three known flaws of Sentinel itself are reported as notes, not failures. First, a Sentinel that
+learns a later epoch for the master address that it already has does not save it until the next
+change, so after a restart in between it has the earlier epoch. Second, suppose that a leader has
+promoted a replica and is waiting for the others to follow it when another Sentinel wins the next
+election and promotes the first leader's old master. The first leader then learns a later epoch with
+the address that it still has for its master. It adopts the epoch and continues, and finally
+announces its own replica with an epoch in which a different server was promoted. A hello with the
+same epoch changes no configuration, so both are announced until the next failover
+(`sentinelProcessHelloMessage` in Redis 7.0). Third, a candidate that learns a later epoch counts
+the votes of that epoch, but leads with the epoch in which it started (`sentinelGetLeader`), which
+may already have a leader.
 
-Whether a replica was fit can be seen in `sim` only, where the leader's state can be read at the
-moment at which it chooses. What it takes is told in Sentinel's documentation; it is written down
-here once more, so that the check does not trust the code that it checks.
+A replica's eligibility can be checked only in `sim`, where the leader's state can be read at the
+moment of selection. The criteria are in Sentinel's documentation. They are restated here so that
+the check does not trust the code under test.
 """
 
 from __future__ import annotations
@@ -34,18 +35,18 @@ from redislab.sentinel.model import Master, Replica, SentinelState
 from redislab.worlds.base import LogLine
 
 _CHOSEN = re.compile(r"slave (\S+) ")
-# As in Redis: asked every second, and told of within five; INFO comes every ten seconds.
+# As in Redis: a PING is sent every second and must be answered within five; INFO is sent every ten.
 _ANSWER_MS_MAX = 5_000
 _INFO_MS_MAX = 30_000
 
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """Something that must not be.
+    """A violated invariant.
 
     Attributes:
-        time: when, in seconds of the lab's clock.
-        what: in a sentence.
+        time: The time of the violation, in seconds of the lab's clock.
+        what: A one-sentence description.
     """
 
     time: float
@@ -56,17 +57,17 @@ class Failure:
 
 
 class Checks:
-    """What was seen so far, and what was wrong with it.
+    """Checks the Sentinel invariants of one master against the history observed so far.
 
     Args:
-        failures, notes: lists to add to, which the checks of several masters can share.
+        failures, notes: Lists to append to, which the checks of several masters can share.
 
     Attributes:
-        failures: what was wrong.
-        notes: where a known flaw has shown.
-        leaders: of each epoch in which there was an election, who won it.
-        switches: how often a Sentinel has changed over to another master.
-        tilts: how often a Sentinel has lost its trust in its clock.
+        failures: The violations found.
+        notes: Occurrences of known flaws.
+        leaders: The winner of each epoch that had an election.
+        switches: The number of times that a Sentinel switched to another master.
+        tilts: The number of times that a Sentinel entered TILT mode.
     """
 
     def __init__(
@@ -83,15 +84,16 @@ class Checks:
         self._seen: dict[str, Sight] = {}
         self._masters: dict[int, tuple[str, str]] = {}
         self._ended: dict[str, None] = {}
-        # Leaders that took over a later epoch while they led; and whom they name with it.
+        # Leaders that adopted a later epoch during their failover, and the masters they announce
+        # with it.
         self._overtaken: dict[tuple[str, int], None] = {}
         self._strays: dict[tuple[int, str], None] = {}
         self._shared: set[int] = set()  # epochs with a second leader, elected by later votes
 
-    # -- lines of logs ---------------------------------------------------------------------------
+    # -- log lines -------------------------------------------------------------------------------
 
     def line(self, name: str, line: LogLine) -> tuple[str, str] | None:
-        """A Sentinel has logged a line; returns the event that it tells of, with its detail."""
+        """Process a Sentinel's log line; return its event kind and detail, or None."""
         event = log_event(name, line)
         if event is None:
             return None
@@ -128,13 +130,13 @@ class Checks:
             self._fail(time, what)
 
     def ended(self, name: str) -> None:
-        """A Sentinel has ended, and has only its file when it comes back."""
+        """Record that a Sentinel has exited and will restart with only its config file."""
         self._ended[name] = None
 
     # -- states ----------------------------------------------------------------------------------
 
     def look(self, time: float, seen: Iterable[Sight]) -> None:
-        """Sentinels as they are now."""
+        """Check the Sentinels' current states against their previous ones."""
         for sight in seen:
             before = self._seen.get(sight.name)
             now = sight
@@ -149,7 +151,7 @@ class Checks:
                 self._hold_master(time, now)
 
     def _hold_master(self, time: float, sight: Sight) -> None:
-        """An epoch has one master."""
+        """Check that a config epoch has only one master."""
         epoch, stray = sight.config_epoch, (sight.config_epoch, sight.master)
         if epoch in self._shared:
             return
@@ -185,17 +187,17 @@ class Checks:
         if before.leads and epoch > before.config_epoch and self.leaders.get(epoch) != after.name:
             self._overtaken[after.name, epoch] = None
 
-    # -- choices ---------------------------------------------------------------------------------
+    # -- replica selection -----------------------------------------------------------------------
 
     def choice(self, time: float, name: str, detail: str, state: SentinelState, now: int) -> None:
-        """A leader has chosen a replica.
+        """Check that the replica selected by a leader is eligible and the best one.
 
         Args:
-            time: of the lab.
-            name: the leader's.
-            detail: of its `+selected-slave`.
-            state: the leader's.
-            now: milliseconds since the epoch on its clock.
+            time: The lab's time.
+            name: The leader's name.
+            detail: The detail of its `+selected-slave` event.
+            state: The leader's state.
+            now: The time on the leader's clock, in milliseconds since the Unix epoch.
         """
         found = _CHOSEN.match(detail)
         for master in state.masters.values():
@@ -214,10 +216,10 @@ class Checks:
 
 
 def unfitness(master: Master, replica: Replica, now: int) -> str:
-    """What keeps a replica from taking its master's place; empty for nothing.
+    """Return why a replica cannot be promoted, or "" if it is eligible.
 
-    Follows "Replica selection and priority" of Sentinel's documentation, and for the figures that
-    it does not give `sentinelSelectSlave` in `src/sentinel.c` of Redis 7.0.
+    This follows "Replica selection and priority" in Sentinel's documentation, and
+    `sentinelSelectSlave` in `src/sentinel.c` of Redis 7.0 for the values that it does not give.
     """
     fresh, apart = _INFO_MS_MAX, 10 * master.down_after
     if master.s_down:
@@ -234,10 +236,10 @@ def unfitness(master: Master, replica: Replica, now: int) -> str:
 
 
 def _is_better(one: Replica, other: Replica) -> bool:
-    """Whether a replica comes before another: by priority, data, and run id."""
+    """Return whether a replica ranks before another, by priority, offset and run ID."""
     if one.priority != other.priority:
         return one.priority < other.priority
     if one.offset != other.offset:
         return one.offset > other.offset
-    # A replica that did not tell its run id comes last.
+    # A replica that has not reported its run ID ranks last.
     return bool(one.run_id) and (not other.run_id or one.run_id.lower() < other.run_id.lower())

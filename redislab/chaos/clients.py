@@ -1,7 +1,7 @@
-"""A client that reads back what others have written, throughout a schedule.
+"""A client that reads back acknowledged writes throughout a schedule.
 
-What it reads from a master may be missing, for acknowledged writes can be lost; it is never
-anything else than what was written.
+A value read from a master may be missing, because acknowledged writes can be lost, but it must
+never differ from what was written.
 """
 
 from __future__ import annotations
@@ -20,20 +20,20 @@ from redislab.worlds.tasks import end_task
 
 
 class Reader:
-    """Reads at random what a writer was acknowledged, until it is stopped.
+    """Reads random acknowledged writes of a writer until it is stopped.
 
     Args:
-        lab: whose nodes it asks.
-        client: of asyncio; it is closed with the reader.
-        get: reads a key with it.
-        writer: whose writes it reads.
-        rate: reads a second.
-        at: the host that it lives on.
+        lab: The lab whose nodes it reads from.
+        client: An asyncio client, which is closed with the reader.
+        get: Reads a key with that client.
+        writer: The writer whose writes it reads.
+        rate: Reads per second.
+        at: The host that it runs on.
 
     Attributes:
-        reads: how many were answered.
-        missing: how many of them found nothing.
-        wrong: what was found that nobody has written: key and value.
+        reads: The number of answered reads.
+        missing: The number of reads that found no value.
+        wrong: The (key, value) pairs that were read but never written.
     """
 
     def __init__(
@@ -58,7 +58,7 @@ class Reader:
         lab.run(self._start())
 
     def stop(self) -> None:
-        """Read no more."""
+        """Stop reading."""
         self._lab.run(self._stop())
 
     async def _start(self) -> None:

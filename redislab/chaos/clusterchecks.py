@@ -1,18 +1,19 @@
-"""What must hold of the nodes of a cluster whatever is done to them, asked at every step in `sim`.
+"""Redis Cluster invariants that must hold under any faults, checked at every step in `sim`.
 
-- An election has one winner in an epoch, and a master votes once in an epoch, also over a restart.
-- Epochs never go back while a node runs; that of its last vote does not over a restart either.
-- No two masters have the same epoch, and so a slot has one owner in an epoch.
-- A master has no key in a slot that it neither serves nor is given.
+- An epoch has one election winner, and a master votes once per epoch, even across a restart.
+- Epochs never decrease while a node runs. Its last vote epoch also survives a restart.
+- No two masters have the same config epoch, so a slot has one owner per epoch.
+- A master has no keys in a slot that it neither serves nor imports.
 
-Three exceptions follow from how Redis Cluster works. A node that gets a slot takes a new epoch
-without asking anybody (`clusterBumpConfigEpochWithoutConsensus` in `src/cluster.c` of Redis 7.0),
-and another node may get the same one. That is excused only if one of the two has taken it in this
-way, and noted if both name themselves the owner of a slot. And a replica that is elected keeps
-whatever keys it has: those of a slot that was on its way, or those of its former master, if it has
-just changed shards. That is noted, too. Last, winning an epoch does not use up the winner's vote in
-it (only `clusterSendFailoverAuthIfNeeded` sets `lastVoteEpoch`), so it can complete the majority of
-a replica of another shard. A second winner is only noted if the first one has cast that vote.
+Three exceptions follow from how Redis Cluster works. First, a node that receives a slot bumps its
+epoch without consensus (`clusterBumpConfigEpochWithoutConsensus` in `src/cluster.c` of Redis 7.0),
+so another node may get the same epoch. That is allowed only if one of the two got it this way, and
+is noted if both claim the same slot. Second, an elected replica keeps whatever keys it has: those
+of a slot that was migrating, or those of its former master if it has just changed shards. That is
+also noted. Third, winning an epoch does not use up the winner's vote in it (only
+`clusterSendFailoverAuthIfNeeded` sets `lastVoteEpoch`), so the winner can complete the majority for
+a replica of another shard. A second winner is a note, not a failure, only if the first winner cast
+that vote.
 """
 
 from __future__ import annotations
@@ -33,15 +34,15 @@ _VOTED = re.compile(r"Failover auth granted to (\w{40}) for epoch (\d+)")
 
 
 class Sight(NamedTuple):
-    """A node at one moment.
+    """The observed state of a cluster node at one moment.
 
     Attributes:
-        name: which one.
-        is_master: as it says itself.
-        epoch: the greatest that it has heard of.
-        config_epoch: of its slots.
-        vote_epoch: in which it voted last.
-        slots: that it serves, as a set of bits; none for a replica.
+        name: The node's name.
+        is_master: Whether it considers itself a master.
+        epoch: Its current epoch.
+        config_epoch: The config epoch of its slots.
+        vote_epoch: The epoch of its last vote.
+        slots: The slots that it serves, as a bit set; none for a replica.
     """
 
     name: str
@@ -53,7 +54,7 @@ class Sight(NamedTuple):
 
 
 def sight(name: str, cluster: Cluster) -> Sight:
-    """What can be seen of a node's state."""
+    """Return an observation of a node's cluster state."""
     myself = cluster.myself
     return Sight(
         name,
@@ -66,12 +67,12 @@ def sight(name: str, cluster: Cluster) -> Sight:
 
 
 class ClusterChecks:
-    """What was seen so far, and what was wrong with it.
+    """Checks the cluster invariants against the history observed so far.
 
     Attributes:
-        failures: what was wrong.
-        notes: where a known flaw has shown.
-        winners: of each epoch in which there was an election, who won it.
+        failures: The violations found.
+        notes: Occurrences of known flaws.
+        winners: The winner of each epoch that had an election.
     """
 
     def __init__(self) -> None:
@@ -81,14 +82,14 @@ class ClusterChecks:
         self._votes: dict[tuple[str, int], str] = {}
         self._seen: dict[str, Sight] = {}
         self._ended: dict[str, None] = {}
-        self._elected: dict[str, int] = {}  # since the last look, and in which epoch
-        self._unasked: set[tuple[str, int]] = set()  # who has taken which epoch without a vote
+        self._elected: dict[str, int] = {}  # the epoch of each win since the last check
+        self._unasked: set[tuple[str, int]] = set()  # (node, epoch) taken without consensus
         self._shared: set[int] = set()  # epochs whose winner has voted for a second one
         self._doubled: dict[tuple[int, str, str], None] = {}
         self._strays: dict[tuple[str, int], None] = {}
 
     def line(self, name: str, line: LogLine) -> None:
-        """A node has logged a line."""
+        """Process a node's log line, checking election wins and votes."""
         if won := _WON.search(line.text):
             self._elected[name] = int(won[1])
             first = self.winners.setdefault(int(won[1]), name)
@@ -109,14 +110,14 @@ class ClusterChecks:
                 self._fail(line.time, told)
 
     def ended(self, name: str) -> None:
-        """A node has ended, and has only its files when it comes back."""
+        """Record that a node has exited and will restart with only its files."""
         self._ended[name] = None
 
     def look(self, time: float, seen: Iterable[Sight]) -> list[tuple[Sight, int]]:
-        """Nodes as they are now.
+        """Check the nodes' current states against their previous ones.
 
         Returns:
-            Who serves slots that it has not served before, and which ones.
+            Each node that has gained slots, with those slots as a bit set.
         """
         now = {each.name: each for each in seen}
         fresh = [each for name, each in now.items() if self._seen.get(name) != each]
@@ -141,13 +142,13 @@ class ClusterChecks:
             earlier, later = getattr(before, what), getattr(after, what)
             if must_be_kept and later < earlier:
                 self._fail(time, f"the {what} of {after.name} goes back from {earlier} to {later}")
-        # A master that shares its epoch moves on to the next, which only a verbose log would tell.
+        # A master with a colliding epoch bumps it, which only a verbose log would show.
         had = self._elected.pop(after.name, before.config_epoch if before.is_master else None)
         if had is not None and after.config_epoch > had:
             self._unasked.add((after.name, after.config_epoch))
 
     def _hold_owners(self, time: float, masters: list[Sight]) -> None:
-        """An epoch has one master, and a slot one owner in it."""
+        """Check that an epoch has one master, and that a slot has one owner per epoch."""
         for one, other in combinations(masters, 2):
             epoch, both = one.config_epoch, one.slots & other.slots
             key = (epoch, one.name, other.name)
@@ -162,14 +163,14 @@ class ClusterChecks:
             (self.notes if is_excused else self.failures).append(told)
 
     def keys(self, time: float, seen: Sight, used: int, given: int, *, inherited: int) -> None:
-        """The slots in which a master has keys.
+        """Check that a master has keys only in slots that it serves or imports.
 
         Args:
-            time: of the lab.
-            seen: the master.
-            used: the slots, as a set of bits.
-            given: slots that are on their way to it.
-            inherited: slots in which it had keys when it was elected.
+            time: The lab's time.
+            seen: The master.
+            used: The slots in which it has keys, as a bit set.
+            given: The slots that it is importing.
+            inherited: The slots in which it had keys when it was elected.
         """
         stray = used & ~seen.slots & ~given
         for slot in numbers(stray):

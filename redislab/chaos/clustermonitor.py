@@ -1,19 +1,20 @@
-"""Watch the nodes of a cluster in `sim`: when a master may write or delete, and who may win.
+"""Monitor a cluster's nodes in `sim` for violations in writes, deletions and elections.
 
-- A master accepts writes only for slots that it serves or imports, and no new key for one that it
-  is migrating. It accepts none once it has been cut off from most masters for longer than the node
-  timeout allows, none while it hands over to a replica, and none in the 2 s after it has started.
+- A master accepts writes only for slots that it serves or imports, and no new key for a slot that
+  it is migrating. It accepts no writes once it has been cut off from the majority of masters for
+  longer than the node timeout allows, during a manual failover, or in the 2 s after it starts.
 - A master deletes a key only if MIGRATE has delivered that key to another node, or if it has lost
   the slot to a claim with a greater epoch.
 - No node lets an older claim take a slot from a newer one.
-- A node is marked as failed only on the reports of most masters.
-- A replica stands only if its master has failed and its data are recent, or in a manual failover.
-  It waits a second for each sibling that has more data, and in a manual failover until it has the
-  whole stream. It wins only with the votes of most masters.
-- Only a master with slots votes, only in an epoch that the candidate has asked for, not for a stale
-  configuration, and not for a second replica of the same master within two node timeouts.
+- A node is marked as failed only on the reports of a majority of masters.
+- A replica starts an election only if its master has failed and its data is recent, or in a manual
+  failover. It waits one second for each sibling that has more data, and in a manual failover until
+  it has the whole stream. It wins only with the votes of a majority of masters.
+- Only a master with slots votes, and only in an epoch that the candidate requested. It does not
+  vote for a stale configuration, or for a second replica of the same master within two node
+  timeouts.
 
-The rules are stated here again, so that the checks do not trust the code that they check.
+The rules are restated here so that the checks do not trust the code under test.
 """
 
 from __future__ import annotations
@@ -35,20 +36,20 @@ _VOTED = re.compile(r"Failover auth granted to (\w{40}) for epoch (\d+)")
 _FAILING = re.compile(r"Marking node (\w{40}) as failing")
 _PAUSED_AT = re.compile(r"replication offset for paused master manual failover: (\d+)")
 _DELAY_MS, _RANK_MS = 500, 1000
-# A little less than the 5 s and 2 s of Redis, whose timers begin just before we see them.
+# Slightly less than Redis's 5 s and 2 s, because its timers start just before we observe them.
 _HANDOVER_SECONDS, _START_SECONDS = 4.9, 1.8
-# A source deletes a key as soon as it runs and has the reply, which a slow link holds up.
+# A source deletes a key as soon as it runs and has the reply, which a slow link delays.
 _REPLY_SECONDS = 0.5
-# A master pings after half a timeout and suspects after a whole one. The rest is for its timer, a
-# drifting clock, and messages that were still under way on a slow link.
+# A master pings after half a timeout and suspects after a full one. The remainder allows for its
+# timer, a drifting clock, and messages still in flight on a slow link.
 _MINORITY_TIMEOUTS, _MINORITY_SECONDS = 2.0, 3.5
 
 
 class ClusterMonitor(Monitor):
-    """Watches the nodes of one cluster.
+    """Monitors the nodes of one cluster.
 
     Attributes:
-        moved: the slots that anybody has begun to migrate, as a set of bits.
+        moved: The slots whose migration has ever been started, as a bit set.
     """
 
     def __init__(self, lab: Any, failures: list[Failure]) -> None:
@@ -56,17 +57,18 @@ class ClusterMonitor(Monitor):
         # Per node: its process, its marks of unclaimed slots, and each master's slots and epoch.
         self._views: dict[str, tuple[ClusterNode, int, dict[Member, tuple[int, int]]]] = {}
         self._minority_since: dict[str, float] = {}
-        self._attempts: dict[str, list[int]] = {}  # the epochs in which each node ID has stood
-        self._requests: dict[tuple[str, int], tuple[int, int]] = {}  # its slots and their epoch
+        self._attempts: dict[str, list[int]] = {}  # each node ID's election epochs
+        # Claimed slots and config epoch
+        self._requests: dict[tuple[str, int], tuple[int, int]] = {}
         self._votes: dict[str, set[tuple[int, str]]] = {}  # for each node ID: epoch and voter
         self._voted_at: dict[tuple[ClusterNode, str], float] = {}  # by voter and failed master
         self._paused_at: dict[str, int] = {}  # the offset that each replica has to reach
-        self._handovers: dict[ClusterNode, float] = {}  # since when a master holds writes back
+        self._handovers: dict[ClusterNode, float] = {}  # when each master paused writes
         self._were_replicas: set[ClusterNode] = set()
         super().__init__(lab, failures)
 
     def look(self) -> None:
-        """Check all nodes as they are now."""
+        """Check the current state of all nodes."""
         super().look()
         nodes = self.servers()
         cuts = set(self.lab.cuts)
@@ -99,7 +101,7 @@ class ClusterMonitor(Monitor):
             self.fail(name, "handover", f"{accepts} while it hands over to a replica")
 
     def _is_in_minority(self, name: str, node: ClusterNode, cuts: set[tuple[str, str]]) -> bool:
-        """Whether a master that runs on time gets no news of most masters, not even by gossip."""
+        """Whether a master that runs on time is cut off from most masters, even via gossip."""
         if not node.cluster.myself.is_master or not self._is_awake(name, node):
             return False
         if node.clock() < self.custody.accounts[name].clock:
@@ -137,7 +139,7 @@ class ClusterMonitor(Monitor):
                 Removal("stale claim", claimant) if (unclaimed & self.moved) >> slot & 1 else None
             )
         if cluster.migrating.get(slot) is owner:
-            return None  # the move was closed while the source still had this key
+            return None  # the migration was finalized while the source still had this key
         return Removal("claimed", claimant, self.custody.accounts[claimant].last.place[0])
 
     def _why_not(self, name: str, node: ClusterNode, key: bytes) -> str:
@@ -158,9 +160,9 @@ class ClusterMonitor(Monitor):
     # -- claims ----------------------------------------------------------------------------------
 
     def _check_view(self, name: str, node: ClusterNode) -> None:
-        """Check that no slot has gone to an older claim since the last look.
+        """Check that no slot has gone to an older claim since the last check.
 
-        SETSLOT needs no epoch, so slots that were moved are left to the check of deletions.
+        SETSLOT needs no epoch, so migrated slots are left to the deletion check.
         """
         cluster = node.cluster
         view = {each: (each.slots, each.config_epoch) for each in _voters(cluster)}
@@ -254,7 +256,7 @@ class ClusterMonitor(Monitor):
 
     def _check_failing(self, name: str, cluster: Cluster, member: Member) -> None:
         reports = len(member.reports) + cluster.myself.is_master
-        # The node counts the masters anew only at the end of a turn of its loop.
+        # The node recounts the masters only at the end of an event loop iteration.
         voters = min(len(_voters(cluster)), cluster.size)
         if reports <= voters // 2:
             what = f"marks {self._names[member.port]} as failed on {reports} of {voters} reports"

@@ -1,8 +1,8 @@
-"""A schedule with a cluster: slots move while nodes fail, and clients write.
+"""Run a fault schedule on a cluster, with slots migrating while nodes fail and clients write.
 
-When the faults are over, what was broken off half way is finished, as `redis-cli --cluster fix`
-does it. Then all nodes must agree on who serves which slot, every slot must have a master, no epoch
-may belong to two of them, and clients write again.
+After the faults, interrupted migrations are repaired, as `redis-cli --cluster fix` does. Then all
+nodes must agree on who serves which slot, every slot must have a master, no two masters may share
+an epoch, and clients must be able to write again.
 """
 
 from __future__ import annotations
@@ -29,15 +29,15 @@ from redislab.labs.writer import Lost, Reign
 from redislab.wire.bus import SLOTS
 
 _MOVE_TIMEOUT_MS = 5_000
-# Faults that take no time, and so can strike in the middle of a command.
+# Instantaneous faults, which can therefore be injected in the middle of a command.
 _AT_ONCE = frozenset({"cut", "delay", "heal", "kill", "power_off", "pause", "resume"})
 
 
 class ClusterRun(Run):
-    """A schedule of a `ClusterLab`.
+    """The execution of a schedule on a `ClusterLab`.
 
     Attributes:
-        refused: how many times slots could not be moved, or no replica take over.
+        refused: The number of reshard and failover actions that were rejected.
     """
 
     lab: ClusterLab
@@ -50,10 +50,10 @@ class ClusterRun(Run):
         self.refused = 0
         self._elections: list[Reign] = []
         self._dirty: dict[str, tuple[int, int]] = {}
-        self._replicas: set[str] = set()  # as they were seen last
+        self._replicas: set[str] = set()  # as of the last check
         self._inherited: dict[str, int] = {}  # the slots in which each had keys when it was elected
-        self._doubted: dict[str, int] = {}  # the slots of its shard that each takes for unclaimed
-        self._given_up = 0  # those of them that it has yielded
+        self._doubted: dict[str, int] = {}  # per node, its shard's slots marked unclaimed
+        self._given_up = 0  # those of them that a master has yielded
         self.lab = ClusterLab(
             masters=setup.masters,
             replicas=setup.replicas,
@@ -86,10 +86,10 @@ class ClusterRun(Run):
     def _reigns(self) -> tuple[Reign, ...]:
         return tuple(self._elections)
 
-    # -- each step -------------------------------------------------------------------------------
+    # -- checks at each step ---------------------------------------------------------------------
 
     def _look(self) -> None:
-        """Read the nodes' own state, which costs no message; real nodes tell in the end only."""
+        """Check the nodes' internal state without messages; real nodes are checked at the end."""
         if self._world != "sim":
             return
         now = self.lab.now
@@ -116,10 +116,10 @@ class ClusterRun(Run):
                 self.checks.keys(now, seen[name], _bits(foreign), given, inherited=inherited)
 
     def _follow_doubts(self, now: float, seen: Sight, cluster: Cluster) -> None:
-        """Remember when a master loses a slot that it has taken for one that nobody claims.
+        """Note when a master loses a slot that it had marked as unclaimed.
 
-        A ping that was overtaken makes a replica think that its master has given a slot up. Redis
-        7.0 keeps that mark over an election, and the winner yields the slot to a claim of any epoch
+        A reordered ping makes a replica believe that its master has given up a slot. Redis 7.0
+        keeps that mark across an election, and the winner yields the slot to a claim of any epoch
         (`owner_not_claiming_slot` in `src/cluster.c`), such as that of its old master.
         """
         gone = self._doubted.get(seen.name, 0) & ~seen.slots
@@ -127,7 +127,7 @@ class ClusterRun(Run):
             self._given_up |= gone
             told = f"{seen.name} yields slot {lowest(gone)}, which it took for unclaimed"
             self.notes.append(Failure(now, told))
-        # A replica counts too: it can win and yield the slot between two looks.
+        # A replica counts too: it can win and yield the slot between two checks.
         self._doubted[seen.name] = cluster.unclaimed & cluster.my_master.slots
 
     def _act(self, action: Action) -> None:
@@ -143,7 +143,7 @@ class ClusterRun(Run):
                 else:
                     action.apply(self.lab)
         except (redis.RedisError, LookupError, ValueError):
-            self.refused += 1  # by a node that is down, cut off or no replica
+            self.refused += 1  # by a node that is down, cut off or not a replica
         self._check()
 
     @contextmanager
@@ -169,7 +169,7 @@ class ClusterRun(Run):
             waits = False
 
     def _reshard(self, action: Action) -> None:
-        """Give slots to the master of a node's shard, as far as it does not have them."""
+        """Move slots to the master of a node's shard, skipping those that it already has."""
         now = self.lab.ask()
         own = next(each.self_sight for each in now.members if each.node.name == action.a)
         target = own.master or action.a if own is not None else action.a
@@ -179,7 +179,7 @@ class ClusterRun(Run):
         if slots:
             replace(action, a=target, options={**action.options, "slots": slots}).apply(self.lab)
 
-    # -- the end ---------------------------------------------------------------------------------
+    # -- final checks ----------------------------------------------------------------------------
 
     def _what_is_wrong(self, since: float) -> str:
         now = self.lab.snapshot()
@@ -218,13 +218,13 @@ class ClusterRun(Run):
         except redis.RedisError as failure:
             self._fail(f"a slot is not served in the end: {failure}")
         for each in found:
-            # Where a slot was when, only the simulation can tell.
+            # Only the simulation knows where a slot was at each moment.
             if each.reason == "unexplained" and self._world == "sim":
                 self._fail(str(each))
         return found
 
     def _compare(self) -> None:
-        """Nobody writes any more: every replica must have as many keys as its master."""
+        """Check, after writes have stopped, that every replica has as many keys as its master."""
         lab = self.lab
 
         def differing() -> list[str]:
@@ -245,21 +245,22 @@ class ClusterRun(Run):
 
 
 def mend(lab: ClusterLab, now: ClusterSnapshot, orphans: Iterable[int] = ()) -> None:
-    """Bring back the slots that are on their way, as `redis-cli --cluster fix` does.
+    """Close all open slot migrations, as `redis-cli --cluster fix` does.
 
-    Whatever keys others have of such a slot go to its owner.
+    Keys of such a slot that are on other nodes are moved to the slot's owner.
 
     Args:
-        lab: the cluster.
-        now: as it is, with all nodes in reach of each other.
-        orphans: slots without an owner, which get one, too.
+        lab: The cluster.
+        now: Its current snapshot, in which all nodes can reach each other.
+        orphans: Slots without an owner, which are also assigned one.
 
     Raises:
-        redis.RedisError: a node refuses.
+        redis.RedisError: A node rejects a command.
     """
     masters = [own.name for each in now.members if (own := each.self_sight) and not own.master]
     owners = {slot: now.owner(slot) for slot, _, _ in now.moving()} | dict.fromkeys(orphans, "")
-    # Who imports a slot has missed every change of its owner, and may refuse all keys for that.
+    # A node that imports a slot has missed every change of its owner, and may therefore refuse all
+    # keys.
     for slot, owner in owners.items():
         if not owner:
             counts = {name: lab.tell(name, "COUNTKEYSINSLOT", slot) for name in masters}
@@ -277,7 +278,7 @@ def mend(lab: ClusterLab, now: ClusterSnapshot, orphans: Iterable[int] = ()) -> 
 
 
 def _all_reach_all(now: ClusterSnapshot) -> bool:
-    """Whether all nodes answer, nobody is taken to be down, and all agree on who follows whom."""
+    """Return whether all nodes answer, none is flagged as down, and all agree on the roles."""
     roles = [{name: seen.master for name, seen in each.sights.items()} for each in now.members]
     sights = [seen for each in now.members for seen in each.sights.values()]
     is_down = any(seen.suspected or seen.failed for seen in sights)
@@ -289,7 +290,7 @@ def _bits(slots: Iterable[int]) -> int:
 
 
 def _summary(now: ClusterSnapshot) -> str:
-    """What each node says of itself, in a line."""
+    """Return a one-line summary of each node's own view of its state."""
     told = []
     for each in now.members:
         own = each.self_sight

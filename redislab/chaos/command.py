@@ -1,4 +1,4 @@
-"""`redislab chaos`: many schedules, one after the other or on all cores, and what they show."""
+"""The `redislab chaos` command: run fault schedules, serially or in parallel, and report."""
 
 from __future__ import annotations
 
@@ -74,9 +74,9 @@ RUNS: dict[str, type[Run | StackRun]] = {
 
 
 def main(argv: list[str]) -> int:
-    """Run the command; returns the exit code.
+    """Run the command and return the exit code.
 
-    It is 0 if all went well, 1 if a schedule failed or could not be run, 2 for bad arguments.
+    The code is 0 on success, 1 if a schedule failed or could not be run, and 2 for bad arguments.
     """
     parser = _parser()
     options = parser.parse_args(argv)
@@ -157,7 +157,7 @@ def _schedules(options: argparse.Namespace) -> list[Schedule]:
 
 
 def seeds(text: str) -> list[int]:
-    """The seeds that "1..5,9" names; raises ValueError for what names none."""
+    """Parse a list of seeds such as "1..5,9"; raise ValueError if it is invalid or empty."""
     found: list[int] = []
     for part in text.split(","):
         first, dots, last = part.partition("..")
@@ -171,16 +171,16 @@ def seeds(text: str) -> list[int]:
 
 
 def carry_out(schedule: Schedule, world: str = "sim", journal: Path | None = None) -> Report:
-    """Run a schedule to its end; a crash of our own code is a failure like any other.
+    """Run a schedule to its end, reporting a crash of our own code as an ordinary failure.
 
     Args:
-        schedule: what to do.
-        world: where.
-        journal: the directory to leave everything in that can be known of it, which is there.
+        schedule: The schedule to run.
+        world: The world to run it in.
+        journal: An existing directory to write all artifacts of the run to.
 
     Raises:
-        ProgramMissingError: the world has no such program.
-        OSError: the journal cannot be written.
+        ProgramMissingError: A program that the world needs is not installed.
+        OSError: The journal cannot be written.
     """
     run: Run | StackRun | None = None
     began = time.perf_counter()
@@ -209,7 +209,7 @@ def _crashed(schedule: Schedule, world: str, text: str, wall_s: float) -> Report
 
 
 def _keep(directory: Path, report: Report, run: Run | StackRun | None) -> None:
-    """Leave what is known of a run in a directory."""
+    """Write a run's schedule, report, events, journal and diagram to a directory."""
     import json
 
     stem = directory / f"seed-{report.schedule.seed}"
@@ -239,7 +239,7 @@ def _shrunk(schedule: Schedule, world: str) -> Schedule:
 
 
 class _Show:
-    """Runs schedules and prints what they show."""
+    """Runs schedules and prints their reports."""
 
     def __init__(self, options: argparse.Namespace, out: TextIO) -> None:
         self.options = options
@@ -248,7 +248,7 @@ class _Show:
         self.comparisons: list[Comparison] = []
 
     def run(self, schedules: Sequence[Schedule]) -> int:
-        """Do it; returns the exit code."""
+        """Run the schedules and return the exit code."""
         began = time.perf_counter()
         if self.options.against is not None:
             self._compare(schedules)
@@ -261,7 +261,7 @@ class _Show:
         return 0 if all(report.is_good for report in self.reports) else 1
 
     def _compare(self, schedules: Sequence[Schedule]) -> None:
-        """Run each in both worlds, without what one of them cannot do."""
+        """Run each schedule in both worlds, without the actions that either one cannot perform."""
         options = self.options
         worlds = options.world, options.against
         for place, schedule in enumerate(schedules, 1):
@@ -317,7 +317,7 @@ class _Show:
         self._print(f"  again: {self._command(report)}")
 
     def _command(self, report: Report) -> str:
-        """The command that does it again."""
+        """Return the command line that reproduces a run."""
         options, seed = self.options, report.schedule.seed
         world = "" if options.world == "sim" else f" --world {options.world}"
         if options.against is not None:

@@ -1,8 +1,9 @@
-"""One schedule in two worlds: what came of it in each, held against each other.
+"""Compare the outcomes of one schedule in two worlds.
 
-In `sim` a seed has one history. Real programs have another one each time: who votes first, and how
-far which replica has read when the master dies, is up to the machine. So what differs is told and
-is no failure of its own; what must not be is one in either world.
+In `sim` a seed has exactly one history. Real programs have a different one each time, because the
+machine decides who votes first and how far each replica has read when the master dies. So a
+difference is reported but is not a failure, whereas a violated invariant is a failure in either
+world.
 """
 
 from __future__ import annotations
@@ -14,13 +15,13 @@ from redislab.chaos.run import Report
 
 @dataclass(frozen=True, slots=True)
 class Outcome:
-    """What came of a schedule, as far as two worlds can be alike in it.
+    """The parts of a run's result that can be compared between worlds.
 
     Attributes:
-        failed: whether something was that must not be.
-        masters: who was the master, one after the other.
-        elections: how many were won.
-        losses: in which ways acknowledged writes were lost.
+        failed: Whether an invariant was violated.
+        masters: The successive masters.
+        elections: The number of elections won.
+        losses: The causes of lost acknowledged writes.
     """
 
     failed: bool
@@ -30,7 +31,7 @@ class Outcome:
 
     @classmethod
     def of(cls, report: Report) -> Outcome:
-        """What came of a run."""
+        """Return the outcome of a report."""
         return cls(
             not report.is_good,
             tuple(reign.node for reign in report.reigns),
@@ -44,7 +45,7 @@ class Comparison:
     """Two runs of one schedule.
 
     Attributes:
-        one, other: what they have shown.
+        one, other: The reports of the two runs.
     """
 
     one: Report
@@ -52,7 +53,7 @@ class Comparison:
 
     @property
     def differences(self) -> list[str]:
-        """What came out otherwise, in words."""
+        """Descriptions of the differences between the two outcomes."""
         mine, theirs = Outcome.of(self.one), Outcome.of(self.other)
         pairs = (
             ("how it ended", _ended(mine), _ended(theirs)),
@@ -63,7 +64,7 @@ class Comparison:
         return [f"{what}: {one} / {other}" for what, one, other in pairs if one != other]
 
     def lines(self) -> list[str]:
-        """The comparison, to be read; the figures of the first world come first."""
+        """Return the comparison as lines of text, with the first world's values first."""
         one, other = self.one, self.other
         verdict = "; ".join(self.differences)
         figures = (
@@ -78,7 +79,7 @@ class Comparison:
 
 
 def summary(found: list[Comparison]) -> str:
-    """What many comparisons come to, in a line."""
+    """Return a one-line summary of several comparisons."""
     worlds = found[0].one.world, found[0].other.world
     failed = [
         f"{sum(not report.is_good for report in reports)} failed in {world}"

@@ -1,15 +1,15 @@
 """Track every copy of every key in `sim`, and record why each copy disappears.
 
-The end of a run cannot tell this: a key that a master drops by mistake is missing after the next
-failover, just like one that was not replicated in time. So a copy may disappear only with evidence
-about that key, collected when it happens:
+The final state of a run cannot show this: a key that a master drops by mistake is missing after the
+next failover, just like one that was not replicated in time. So a copy may disappear only with
+evidence about that key, collected when it happens:
 
-- A running server loses a key by a deletion with a known cause (`monitor.py` finds it), or by a
-  full resynchronization.
-- A restart loses only keys that were new when the server went down: those in the append-only
-  file's buffer (a write is put off while an fsync runs; `flushAppendOnlyFile` in `src/aof.c` of
-  Redis 7.0), and after a power failure the newest ones. A server that went down between a full
-  sync and its new append-only file is back at the old one.
+- A running server loses a key through a deletion with a known cause (`monitor.py` finds it), or
+  through a full resynchronization.
+- A restart loses only keys that were new when the server went down: those in the append-only file's
+  buffer (a write is postponed while an fsync runs; `flushAppendOnlyFile` in `src/aof.c` of Redis
+  7.0), and after a power failure the newest ones. A server that went down between a full sync and
+  its new append-only file restarts from the old file.
 - Servers at the same offset of the same replication history have the same keys, whenever each of
   them gets there. All copies of a key have the same value.
 
@@ -26,7 +26,7 @@ from typing import Literal, NamedTuple
 from redislab.chaos.checks import Failure
 
 UNSYNCED_SECONDS = 2.5
-"""How long a running server with `appendfsync everysec` may keep a write off its disk."""
+"""The longest time that a running server with `appendfsync everysec` may leave a write unsynced."""
 _REWRITE_SECONDS = 5.0
 
 Place = tuple[str, int]
@@ -44,12 +44,12 @@ Cause = Literal[
 
 
 class Removal(NamedTuple):
-    """Why a copy disappeared.
+    """The reason why a copy of a key disappeared.
 
     Attributes:
-        cause: "dropped" means that there is no valid one.
-        other: the node that received the key or claimed its slot.
-        history: the replication ID of the claimant, or the one that a resync brought.
+        cause: The cause; "dropped" means that there is no valid one.
+        other: The node that received the key or claimed its slot.
+        history: The replication ID of the claimant, or the one adopted in a resync.
     """
 
     cause: Cause
@@ -58,19 +58,19 @@ class Removal(NamedTuple):
 
 
 class Holding(NamedTuple):
-    """The data of a server at one moment.
+    """The keys and replication state of a server at one moment.
 
     Attributes:
-        name: which server.
-        process: a number that changes with each start.
-        values: its keys, with their values.
-        changes: its count of changes, which tells whether the keys need another look.
-        place: its replication ID and offset.
-        is_replica: whether it takes its data from a master.
-        is_durable: whether its append-only file stands for these data.
-        claim_on: the claim to a key's slot that lets this master delete the key, if there is one.
-        buffered: bytes that it has yet to write to its append-only file.
-        clock: its own clock, in seconds; None while it is paused or stalled.
+        name: The server's name.
+        process: A number that changes with each start.
+        values: Its keys and their values.
+        changes: Its change counter, which shows whether the keys must be compared again.
+        place: Its replication ID and offset.
+        is_replica: Whether it replicates a master.
+        is_durable: Whether its append-only file represents this data.
+        claim_on: Returns the claim on a key's slot that lets this master delete the key, if any.
+        buffered: The number of bytes not yet written to its append-only file.
+        clock: Its own clock, in seconds; None while it is paused or stalled.
     """
 
     name: str
@@ -90,16 +90,16 @@ class Copy:
     """One key on one server, from its arrival to its removal.
 
     Attributes:
-        node: which server.
-        since, until: seconds of the lab's clock; `until` is infinite while the copy exists.
-        uptime: of the server when the copy arrived, or when the server last started.
-        master_since: when the server last began to hold it as a master; None if it never did.
-        history: the server's replication ID then.
-        position: where the replication stream was just before a client sent the key; None for a
-            copy that came from a master or a file, and for one that entered no stream.
-        is_written: whether a client's SET created it.
-        sent_to: the copy that MIGRATE last made of it, with this server's uptime then.
-        removal: why it is gone.
+        node: The server's name.
+        since, until: Seconds of the lab's clock; `until` is infinite while the copy exists.
+        uptime: The server's uptime when the copy arrived, or when the server last started.
+        master_since: When the server last began to hold it as a master; None if it never did.
+        history: The server's replication ID at that time.
+        position: The replication stream position just before a client sent the key; None for a copy
+            that came from a master or a file, or that entered no stream.
+        is_written: Whether a client's SET created it.
+        sent_to: The latest copy that MIGRATE made of it, with this server's uptime at that time.
+        removal: The reason why it was removed.
     """
 
     node: str
@@ -118,10 +118,10 @@ class History(NamedTuple):
     """The origin of a replication ID.
 
     Attributes:
-        node: the server that created it.
-        master_since: since when that server was a master; None if it was a replica.
-        parent: the server's previous replication ID.
-        fork: the parent's offset at which the server was promoted; None if this was no promotion.
+        node: The server that created it.
+        master_since: When that server became a master; None if it was a replica.
+        parent: The server's previous replication ID.
+        fork: The parent's offset at which the server was promoted; None if it was not a promotion.
     """
 
     node: str
@@ -132,19 +132,19 @@ class History(NamedTuple):
 
 @dataclass(slots=True)
 class Account:
-    """What is known of one server.
+    """The tracked state of one server.
 
     Attributes:
-        last, seen_at: its latest state, and the lab's time then.
-        copies: the keys that it holds.
-        digest: of those keys, in any order.
-        uptime: seconds in which it could run its timers. A clock that was set back does not count
-            until it has caught up, because Redis times its fsync by the wall clock.
-        clock: the latest time that its clock has shown.
-        master_since: when it became a master; None for a replica.
-        flushed_at: when its append-only file's buffer was last seen empty.
-        durable_at: its uptime when it last had a complete append-only file.
-        has_lost_power: since it last ran.
+        last, seen_at: Its latest observed state, and the lab's time of that observation.
+        copies: The keys that it holds.
+        digest: An order-independent hash of those keys.
+        uptime: The seconds in which it could run its timers. A clock that was set back does not
+            count until it has caught up, because Redis times its fsync by the wall clock.
+        clock: The latest time that its clock has shown.
+        master_since: When it became a master; None for a replica.
+        flushed_at: When its append-only file's buffer was last seen empty.
+        durable_at: Its uptime when it last had a complete append-only file.
+        has_lost_power: Whether it has lost power since it last ran.
     """
 
     last: Holding
@@ -160,15 +160,15 @@ class Account:
 
 
 class Custody:
-    """Tracks the keys of all servers.
+    """Tracks the keys of all servers, and reports keys that disappear without a valid cause.
 
     Args:
-        failures: the list to which it adds what is wrong.
+        failures: The list to append violations to.
 
     Attributes:
-        accounts: by server.
-        copies: of each key, present and past, in order of arrival.
-        histories: by replication ID.
+        records: The record of each server, by name.
+        copies: The current and past copies of each key, in order of arrival.
+        histories: The origin of each replication ID.
     """
 
     def __init__(self, failures: list[Failure]) -> None:
@@ -177,7 +177,7 @@ class Custody:
         self.copies: dict[bytes, list[Copy]] = {}
         self.histories: dict[str, History] = {}
         self._values: dict[bytes, object] = {}
-        self._places: dict[Place, tuple[str, int, float]] = {}  # who was there, its digest, when
+        self._places: dict[Place, tuple[str, int, float]] = {}  # server, digest and time
         self._diverged: set[str] = set()
 
     def power_off(self, name: str) -> None:
@@ -186,12 +186,12 @@ class Custody:
             self.accounts[name].has_lost_power = True
 
     def look(self, time: float, seen: Iterable[Holding], *, resynced: str = "") -> None:
-        """Compare the servers with the records, at a time of the lab's clock.
+        """Compare the servers' current keys with the records, and update the records.
 
         Args:
-            time: in seconds.
-            seen: the servers that run.
-            resynced: the one that has just loaded its master's data.
+            time: The lab's time, in seconds.
+            seen: The running servers.
+            resynced: The server that has just loaded its master's data, if any.
         """
         for now in seen:
             account = self.accounts.setdefault(now.name, Account(now, time))
@@ -294,7 +294,7 @@ class Custody:
             self._fail(time, f"{now.name} has had no append-only file for {_REWRITE_SECONDS:g} s")
 
     def _compare(self, time: float, account: Account, place: Place) -> None:
-        """Check a server's keys against those of the server that was at this place before it."""
+        """Check a server's keys against those of the last server at the same stream position."""
         name, (replication_id, offset) = account.last.name, place
         other, digest, when = self._places.setdefault(place, (name, account.digest, time))
         if other == name:  # the offset of a master without a backlog stays where it is
@@ -328,7 +328,7 @@ def _lost_in_restart(gone: set[bytes], account: Account, last: Holding) -> dict[
         copy = copies[key]
         if not last.is_durable:
             return crash
-        # A master hears the bus while it loads, and may have lost the slot already.
+        # A master receives cluster bus messages while it loads, and may already have lost the slot.
         if not now.is_replica and (claim := now.claim_on(key)) is not None:
             return claim
         if account.has_lost_power:

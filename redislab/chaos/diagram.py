@@ -1,8 +1,8 @@
-"""The moment of a run that matters, as a space-time diagram: who told whom what, and what then.
+"""Draw a space-time diagram of the key moment of a Sentinel chaos run.
 
-Sentinels talk much and say little: what they ask all the time (PING, INFO) and what they tell each
-other every two seconds is left out, so that the questions, the votes and the orders stand out.
-Between the messages stands what the Sentinels logged.
+Most Sentinel traffic is periodic: PING, INFO, and the hello messages every two seconds. It is
+omitted so that the vote requests, the votes and the reconfiguration commands stand out. The
+Sentinels' log events are shown between the messages.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ if TYPE_CHECKING:
 BEFORE_SECONDS = 8.0
 AFTER_SECONDS = 2.0
 _TRIES = 12
-# What is asked or told all the time, and what begins a connection.
+# Periodic commands and connection handshakes.
 _NOISE = (
     b"PING",
     b"INFO",
@@ -35,10 +35,10 @@ _NOISE = (
 
 
 def diagram(lab: SentinelLab, moment: float, title: str) -> SpaceTimeView:
-    """What happened around a moment, in seconds of the lab's clock.
+    """Return a diagram of the messages around a moment, in seconds of the lab's clock.
 
     Raises:
-        ValueError: nothing did.
+        ValueError: There is nothing to draw.
     """
     from redislab.views.messages import ENTRIES_MAX, SpaceTimeView, entries, together
 
@@ -65,7 +65,7 @@ def diagram(lab: SentinelLab, moment: float, title: str) -> SpaceTimeView:
 
 
 def moment_of(lab: SentinelLab) -> float:
-    """The moment of a run in which nothing failed: the first change of the master."""
+    """Return the moment to draw for a run without failures: the first master switch."""
     for event in lab.events:
         if event.kind == "+switch-master":
             return event.time
@@ -73,7 +73,7 @@ def moment_of(lab: SentinelLab) -> float:
 
 
 def _describe(message: Message) -> Label | None:
-    """What stands on an arrow; None for what everybody says all the time."""
+    """Return the label of an arrow, or None for periodic traffic."""
     from redislab.views.messages import describe
 
     if message.kind != "data":

@@ -1,6 +1,6 @@
-"""A schedule from a seed: incidents at random moments, each of some actions and of their undoing.
+"""Generate a fault schedule from a seed: random incidents, each with faults and their repair.
 
-What is drawn does not depend on what happens, so a schedule is the same in every world.
+Generation does not depend on what happens in a run, so a schedule is the same in every world.
 """
 
 from __future__ import annotations
@@ -14,12 +14,12 @@ from redislab.chaos.schedule import Action, ClusterSetup, Do, Schedule, Setup
 from redislab.cluster.slots import key_slot
 from redislab.worlds.base import BOTH
 
-# Seconds between the beginnings of two incidents, on average.
+# The mean time between the starts of two incidents, in seconds.
 GAP_SECONDS = 10.0
-# Incidents last so long at least and at most, drawn evenly on a logarithmic scale.
+# The minimum and maximum duration of an incident, sampled log-uniformly.
 SPAN_SECONDS = (0.5, 60.0)
 DELAY_SECONDS_MAX = 1.5
-DRIFT_MAX = 0.05  # the twentieth part; a cheap crystal is a thousand times better
+DRIFT_MAX = 0.05  # 5%; a cheap crystal is a thousand times better
 JUMP_SECONDS_MAX = 60.0
 
 
@@ -29,19 +29,19 @@ MIGRATE_TIMEOUT_SECONDS = 2.0
 
 
 def draw(seed: int, seconds: float, lab: str = "sentinel") -> Schedule:
-    """The schedule of a seed.
+    """Generate the schedule for a seed.
 
     Args:
-        seed: decides everything.
-        seconds: how long it is to be.
-        lab: what it is for, one of `redislab.chaos.schedule.LABS`.
+        seed: The random seed, which determines the whole schedule.
+        seconds: The length of the schedule.
+        lab: The kind of lab, one of `redislab.chaos.schedule.LABS`.
     """
     artist = _artist(seed, seconds, lab)
     return Schedule(seed, seconds, artist.setup, tuple(artist.draw()))
 
 
 def incidents(seed: int, seconds: float, lab: str = "sentinel") -> list[tuple[float, str]]:
-    """When each incident of a seed's schedule begins, and its kind, such as "lone_master"."""
+    """Return the start time and kind, such as "lone_master", of each incident of a seed."""
     artist = _artist(seed, seconds, lab)
     artist.draw()
     return artist.incidents
@@ -59,7 +59,7 @@ def _artist(seed: int, seconds: float, lab: str) -> _Artist:
 
 
 def draw_setup(random: Random) -> Setup:
-    """A lab: mostly two replicas and three Sentinels, with short timeouts."""
+    """Return a random Sentinel setup, usually two replicas and three Sentinels; short timeouts."""
     sentinels = random.choice((3, 3, 3, 5))
     return Setup(
         replicas=random.choice((1, 2, 2, 2, 3)),
@@ -73,7 +73,7 @@ def draw_setup(random: Random) -> Setup:
 
 
 def draw_cluster(random: Random) -> ClusterSetup:
-    """A cluster: mostly three masters with a replica each, with a short timeout."""
+    """Return a random cluster setup, usually three masters with a replica each; short timeout."""
     return ClusterSetup(
         masters=random.choice((3, 3, 3, 4, 5)),
         replicas=random.choice((1, 1, 2)),
@@ -83,7 +83,7 @@ def draw_cluster(random: Random) -> ClusterSetup:
 
 
 class _Artist:
-    """Draws the incidents of one schedule."""
+    """Generates the incidents of one schedule."""
 
     def __init__(self, random: Random, setup: Setup | ClusterSetup, seconds: float) -> None:
         self.random = random
@@ -93,11 +93,12 @@ class _Artist:
         self.hosts = [*self.nodes, *setup.clients]
         self.actions: list[Action] = []
         self.incidents: list[tuple[float, str]] = []
-        # Until when something is done to a node that would get in the way of something else.
+        # The time until which each node is affected by a fault that would conflict with another
+        # one.
         self._busy: dict[str, float] = {}
 
     def draw(self) -> list[Action]:
-        """All actions, in order of time."""
+        """Generate all actions, in chronological order."""
         kinds: list[tuple[int, Callable[[float, float], None]]] = [
             (6, self._kill),
             (4, self._pause),
@@ -110,7 +111,7 @@ class _Artist:
             (1, self._drift),
             (1, self._jump),
         ]
-        if self.setup.lab == "stack":  # what wrong clocks do to Sentinels, the other lab shows
+        if self.setup.lab == "stack":  # the Sentinel lab already covers clock faults
             kinds = kinds[:-2]
         elif self.setup.lab == "cluster":
             kinds += [(12, self._reshard), (3, self._fail_over)]
@@ -140,7 +141,7 @@ class _Artist:
         self._node_away(begin, end, "power_off", "restart")
 
     def _node_away(self, begin: float, end: float, away: Do, back: Do) -> None:
-        """Take a node away that nothing else is being done to; more often a server."""
+        """Take down a node that has no other fault, preferring servers."""
         share = self.random.random()
         pool = self.setup.watchers if share >= 0.65 else self.setup.servers
         if isinstance(self.setup, Setup) and self.setup.fronts and share > 0.75:
@@ -156,14 +157,14 @@ class _Artist:
     # -- links -----------------------------------------------------------------------------------
 
     def _cut(self, begin: float, end: float) -> None:
-        """One link, both ways or one way."""
+        """Cut one link, in one or both directions."""
         a, b = self.random.sample(self.hosts, 2)
         direction = self.random.choice((BOTH, "a->b", "b->a"))
         self.actions.append(Action(_round(begin), "cut", a, b, direction))
         self._act(end, "heal", a, b)
 
     def _isolate(self, begin: float, end: float) -> None:
-        """Every link of one node, now and then in one direction only."""
+        """Cut every link of one node, sometimes in only one direction."""
         lone = self.random.choice(self.nodes)
         direction = self.random.choice((BOTH, BOTH, "a->b", "b->a"))
         for other in self.hosts:
@@ -172,7 +173,7 @@ class _Artist:
                 self._act(end, "heal", lone, other)
 
     def _split(self, begin: float, end: float) -> None:
-        """All hosts into two parts that do not hear of each other."""
+        """Partition all hosts into two groups."""
         hosts = self.random.sample(self.hosts, len(self.hosts))
         size = self.random.randint(1, len(hosts) - 1)
         for a in hosts[:size]:
@@ -181,7 +182,7 @@ class _Artist:
                 self._act(end, "heal", a, b)
 
     def _slow(self, begin: float, end: float) -> None:
-        """Links of one host that are slow."""
+        """Delay some links of one host."""
         lone = self.random.choice(self.hosts)
         others = [host for host in self.hosts if host != lone]
         for other in self.random.sample(others, self.random.randint(1, len(others))):
@@ -192,7 +193,7 @@ class _Artist:
             self._act(end, "heal", lone, other)
 
     def _swizzle(self, begin: float, end: float) -> None:
-        """Cut some links one after the other, and heal them likewise, in another order."""
+        """Cut several links in sequence, and heal them in a different order."""
         links = list(combinations(self.hosts, 2))
         chosen = self.random.sample(links, self.random.randint(3, min(10, len(links))))
         middle = (begin + end) / 2
@@ -216,11 +217,11 @@ class _Artist:
     # -- clusters --------------------------------------------------------------------------------
 
     def _reshard(self, begin: float, end: float) -> None:
-        """Give some slots to a node's shard, of those to which clients write by then."""
+        """Move some slots that clients have written to by then to a random node's shard."""
         self._move_slots(begin, self.random.choice(self.setup.servers))
 
     def _move_slots(self, at: float, name: str, **options: float) -> None:
-        # Some of the keys are yet to be written, so that clients run into open moves.
+        # Some of the keys are not written yet, so that clients run into open migrations.
         written = int((at + 2) * self.setup.write_rate) + 1
         slots = {
             key_slot(f"write-{1 + self.random.randrange(self.setup.writers)}:{number}".encode())
@@ -232,7 +233,7 @@ class _Artist:
         self.actions.append(Action(_round(at), "reshard", name, options=all_options))
 
     def _fail_over(self, begin: float, end: float) -> None:
-        """Let a replica take over, if the node is one by then."""
+        """Request a manual failover on a random node, which works if it is a replica by then."""
         how = self.random.choice(("", "", "", "force"))
         options = {"how": how} if how else {}
         name = self.random.choice(self.setup.servers)
@@ -242,7 +243,7 @@ class _Artist:
     # Independent faults rarely line up like this. Roles are guessed, because they change in a run.
 
     def _troubled_reshard(self, begin: float, end: float) -> None:
-        """Move slots over slow links, and cut those or take a node away in the middle."""
+        """Migrate slots over slow links, and cut those links or take down a node midway."""
         target = self._shard()[0]
         others = [name for name in self.setup.servers if name != target]
         strikes = min(self.seconds, begin + self.random.uniform(0.0, 2.0))
@@ -257,7 +258,7 @@ class _Artist:
             self._take_away(strikes, end, self.random.choice((target, self._shard()[0])))
 
     def _lagging_failover(self, begin: float, end: float) -> None:
-        """Let one replica fall behind, then take its master away."""
+        """Let one replica fall behind, then take down its master."""
         master, *replicas = self._shard()
         fails = min(self.seconds, begin + self.random.uniform(1.0, 4.0))
         end = self._after_failover(fails, end)
@@ -276,14 +277,14 @@ class _Artist:
                 self._act(end, "heal", a, b)
 
     def _rival_sentinels(self, begin: float, end: float) -> None:
-        """Take a master away while news among the Sentinels is slow, so that several stand."""
+        """Take down a master while Sentinel links are slow, so that several become candidates."""
         end = self._after_failover(begin, end)
         for a, b in combinations(self.setup.watchers, 2):
             self._delay(begin, end, a, b, self.random.uniform(0.05, 0.4))
         self._take_away(begin, end, self._shard()[0])
 
     def _rival_replicas(self, begin: float, end: float) -> None:
-        """Let two replicas that cannot hear each other stand for election at the same moment."""
+        """Make two replicas that cannot reach each other start elections at the same moment."""
         replicas = [name for group in self.setup.groups for name in group[1:]]
         a, b = self.random.sample(replicas, 2)
         self._act(begin, "cut", a, b)
@@ -302,7 +303,7 @@ class _Artist:
         self.actions.append(Action(_round(asks), "failover", replica))
 
     def _shard(self) -> list[str]:
-        """The servers of one shard, beginning with a guess at its master."""
+        """Return the servers of a random shard, starting with a guess at its master."""
         group = self.random.choice(self.setup.groups)
         return group if self.random.random() < 0.6 else self.random.sample(group, len(group))
 
@@ -326,7 +327,7 @@ class _Artist:
         self.actions.append(Action(_round(begin), "delay", a, b, seconds=seconds, jitter=seconds))
         self._act(end, "heal", a, b)
 
-    # -- inside ----------------------------------------------------------------------------------
+    # -- helpers ---------------------------------------------------------------------------------
 
     def _act(self, at: float, do: Do, a: str, b: str = "") -> None:
         self.actions.append(Action(_round(at), do, a, b))

@@ -1,15 +1,16 @@
-"""Explain a lost write from the record of its own copies (`custody.py`).
+"""Explain a lost write from the record of its own copies (`keytracking.py`).
 
-A fault nearby is no explanation. A write is lost in a known way only if a master held it, and that
-copy ended in one of these:
+A fault that merely happened nearby is not an explanation. A loss has a known cause only if a master
+held the write and that copy ended in one of these ways:
 
-- asynchronous replication, split brain: the master loaded the data of a successor, or lost the
-  slot to it, and the write had never reached that successor. It is a split brain if the successor
-  was a master already when the write was acknowledged.
+- asynchronous replication, split brain: the master loaded the data of a successor, or lost the slot
+  to it, and the write had never reached that successor. It is a split brain if the successor was
+  already a master when the write was acknowledged.
 - power failure, process crash: the master restarted without the key, which had just arrived.
-- moved slot: the key's slot was moved, and the key was at neither end of that move. Its master
-  deleted it for a claim with a greater epoch, or inherited it without the slot and still has it.
-- stale claim: the key's slot was moved, and the master deleted the key for an older claim to the
+- moved slot: the key's slot was migrated, and the key was at neither end of that migration. Its
+  master deleted it for a claim with a greater epoch, or inherited it without the slot and still has
+  it.
+- stale claim: the key's slot was migrated, and the master deleted the key for an older claim to the
   slot, which it had marked as unclaimed.
 
 If any server dropped the key without a cause, the loss is unexplained, whatever happened later.
@@ -30,12 +31,12 @@ _SELECT_BYTES = len(Encoder().select(0))
 
 @dataclass(frozen=True, slots=True)
 class Evidence:
-    """The records of a finished run.
+    """The records of a finished run, from which lost writes are explained.
 
     Attributes:
-        custody: of every key.
-        was_moved: whether a key's slot was ever migrated.
-        is_stranded: whether a server holds a key whose slot it does not serve.
+        key_checker: The record of every copy of every key.
+        was_moved: Returns whether a key's slot was ever migrated.
+        is_stranded: Returns whether a server holds a key whose slot it does not serve.
     """
 
     custody: Custody
@@ -43,12 +44,13 @@ class Evidence:
     is_stranded: Callable[[str, bytes], bool]
 
     def explain(self, key: str, acknowledged: float, node: str = "") -> Lost:
-        """Find out how a write was lost.
+        """Determine how a write was lost.
 
         Args:
-            key: of the write.
-            acknowledged: when, in seconds of the lab's clock.
-            node: by which server; empty if the client does not know, as behind a proxy.
+            key: The key of the write.
+            acknowledged: When it was acknowledged, in seconds of the lab's clock.
+            node: The server that acknowledged it; empty if the client does not know, as behind a
+                proxy.
         """
         word = key.encode()
         copies = self.custody.copies.get(word, [])
@@ -66,7 +68,7 @@ class Evidence:
         return lost
 
     def _ending(self, lost: Lost, copy: Copy, held: list[Copy]) -> Lost | None:
-        """Explain the loss by the end of one copy; None if the write lived on after it."""
+        """Explain the loss by the removal of one copy; return None if the write outlived it."""
         was_moved = self.was_moved(lost.key.encode())
         if copy.removal is None:
             is_inherited = (copy.master_since or 0.0) > copy.since

@@ -1,15 +1,15 @@
-"""Watch the data servers of a lab in `sim`: what they store, delete and replicate.
+"""Monitor the data servers of a lab in `sim`: what they store, delete and replicate.
 
-The monitor reads the nodes' state and is called at each change of a key, so it costs no message
-and does not alter the history. It feeds `custody.py`, and checks replication:
+The monitor reads the nodes' state directly and is called on each change of a key, so it sends no
+messages and does not alter the history. It feeds `keytracking.py`, and checks replication:
 
-- A replica executes no client's write, and deletes only what its master tells it to.
+- A replica executes no client's write, and deletes keys only on its master's command.
 - A replica resumes a stream only where the master's history and its own are the same.
 - The stream that a replica reads is never malformed.
-- Over a healthy link a replica does not stay behind. Otherwise a master that holds its stream back
+- Over a healthy link, a replica does not stay behind. Otherwise a master that withholds its stream
   could pass any loss off as asynchronous replication.
 
-`clustermonitor.py` adds the rules of a cluster.
+`clustermonitor.py` adds the invariants of a cluster.
 """
 
 from __future__ import annotations
@@ -27,7 +27,7 @@ from redislab.server.node import Node
 from redislab.server.persistence.appendfile import State
 from redislab.worlds.base import LogLine
 
-# Lines at which a server's role or history changes, which cannot wait for the next look.
+# Log lines at which a server's role or history changes, which cannot wait for the next check.
 _TURNING_POINT = re.compile(
     r"Setting secondary replication ID|Before turning into a replica|Connecting to MASTER"
     r"|Loading DB in memory|Master accepted a Partial Resynchronization"
@@ -36,20 +36,20 @@ _TURNING_POINT = re.compile(
 _RESYNCED = "MASTER <-> REPLICA sync: Finished with success"
 _RESUMED = re.compile(r"Master replication ID changed to (\w{40})")
 _MALFORMED = re.compile(r"Protocol error \(|This replica is sending an error to its master")
-# After a fault, TCP may wait that long to retransmit before the replica gives the link up.
+# After a fault, TCP may wait this long to retransmit before the replica gives up on the link.
 _LAG_SECONDS_MAX = REPL_TIMEOUT_S + 2.0
 
 
 class Monitor:
-    """Watches the servers of one lab.
+    """Monitors the servers of one lab.
 
     Args:
-        lab: in `sim`.
-        failures: the list to which it adds what is wrong.
+        lab: A lab in `sim`.
+        failures: The list to append violations to.
 
     Attributes:
-        custody: the record of every key.
-        evidence: explains lost writes from that record.
+        key_checker: The record of every copy of every key.
+        evidence: Explains lost writes from that record.
     """
 
     def __init__(self, lab: Any, failures: list[Failure]) -> None:
@@ -59,20 +59,20 @@ class Monitor:
         self.evidence = Evidence(self.custody, self._was_moved, self._is_stranded)
         self._observed: dict[str, Node] = {}
         self._names = {each.port: each.name for each in lab.nodes.values()}
-        self._behind: dict[str, tuple[float, str, int]] = {}  # since when, and which place
+        self._behind: dict[str, tuple[float, str, int]] = {}  # since when, ID and target offset
         self._reported: set[tuple[str, str]] = set()
         lab.place.log_watchers.append(self._line)
         self.look()
 
     def look(self) -> None:
-        """Check all servers as they are now."""
+        """Check the current state of all servers."""
         nodes = self.servers()
         self.custody.look(self.lab.now, [self._holding(*each) for each in nodes.items()])
         for name, node in nodes.items():
             self._check_lag(name, node, nodes)
 
     def servers(self) -> dict[str, Any]:
-        """The servers that run and have read their files, by name."""
+        """Return the running servers that have finished loading, by name."""
         return {
             name: node
             for name in self.lab.nodes
@@ -82,22 +82,22 @@ class Monitor:
         }
 
     def fail(self, name: str, rule: str, what: str) -> None:
-        """Report that a server breaks a rule, the first time that it does."""
+        """Report that a server violates a rule, once per server and rule."""
         if (name, rule) not in self._reported:
             self._reported.add((name, rule))
             self.failures.append(Failure(self.lab.now, f"{name} {what}"))
 
-    # -- what a cluster does differently ---------------------------------------------------------
+    # -- hooks for the cluster monitor -----------------------------------------------------------
 
     def _check_write(self, name: str, node: Any, key: bytes) -> None:
         """Check that a master may execute a client's write, which is not recorded yet."""
 
     def _deletion(self, name: str, node: Any, key: bytes) -> Removal | None:
-        """Find the cause for which a master has just deleted a key."""
+        """Return the valid cause for which a master has just deleted a key, if any."""
         return None
 
     def _claim_on(self, name: str, node: Any, key: bytes) -> Removal | None:
-        """Find the claim to a key's slot that lets a master delete the key."""
+        """Return the claim on a key's slot that lets a master delete the key, if any."""
         return None
 
     def _was_moved(self, key: bytes) -> bool:
@@ -163,7 +163,7 @@ class Monitor:
         self.custody.remove(self.lab.now, name, key, removal or Removal("dropped"))
 
     def _why_not(self, name: str, node: Any, key: bytes) -> str:
-        """A clause that says what is wrong with a deletion, if there is more to say."""
+        """Return a clause that says what is wrong with a deletion, or "" if there is no detail."""
         return ""
 
     # -- replication -----------------------------------------------------------------------------
@@ -175,7 +175,8 @@ class Monitor:
         elif resumed := _RESUMED.search(text):
             self._check_resume(name, resumed[1])
         elif _RESYNCED in text or _TURNING_POINT.search(text):
-            # The others come first, so that a master's history is known before its replica's.
+            # Check the other servers first, so that a master's history is known before its
+            # replica's.
             nodes = sorted(self.servers().items(), key=lambda each: each[0] == name)
             seen = [self._holding(*each) for each in nodes]
             self.custody.look(line.time, seen, resynced=name if _RESYNCED in text else "")

@@ -1,7 +1,7 @@
-"""A client in `sim` that writes to each master in turn and checks what WAIT answers.
+"""A client in `sim` that writes to each master in turn and checks the reply to WAIT.
 
-It lives on the observer's host, which no fault cuts off. So it also writes to masters that the
-other clients cannot reach, which is where histories diverge and a minority must refuse writes.
+It runs on the observer's host, which no fault cuts off. So it also writes to masters that the other
+clients cannot reach, which is where histories diverge and a minority must refuse writes.
 """
 
 from __future__ import annotations
@@ -30,9 +30,9 @@ class Probe:
     """Sends SET and WAIT until it is stopped.
 
     Args:
-        monitor: knows which servers have had a key, and takes the failures.
-        rate: writes a second.
-        replicas: how many each WAIT asks for at most.
+        monitor: Knows which servers have had a key, and collects the failures.
+        rate: Writes per second.
+        replicas: The maximum number of replicas that a WAIT asks for.
     """
 
     def __init__(self, monitor: Monitor, *, rate: float, replicas: int) -> None:
@@ -45,7 +45,7 @@ class Probe:
         self._task: asyncio.Task[None] = self._lab.run(self._start())
 
     def stop(self) -> None:
-        """Write no more."""
+        """Stop writing."""
         self._lab.run(self._stop())
 
     async def _start(self) -> asyncio.Task[None]:
@@ -53,7 +53,7 @@ class Probe:
 
     async def _stop(self) -> None:
         if self._task.done():
-            self._task.result()  # a probe that has crashed must not pass for a quiet one
+            self._task.result()  # re-raise, so that a crashed probe does not pass silently
         await end_task(self._task)
         for client in self._clients.values():
             await client.aclose()
@@ -80,7 +80,7 @@ class Probe:
         async with self._clients[name].pipeline(transaction=False) as pipe:
             _, claimed = await pipe.set(key, 1).wait(wanted, _WAIT_MS).execute()
         copies = self._monitor.custody.copies.get(key, [])
-        # Without a backlog the write has no offset to wait for, in Redis either.
+        # Without a backlog, the write has no offset to wait for; the same is true in Redis.
         if any(each.position for each in copies):
             have = len({each.node for each in copies} - {name})
             if claimed > have:

@@ -1,10 +1,9 @@
-"""One schedule, carried out: clients at work, faults at their times, checks at every step.
+"""Execute a fault schedule: run the clients, inject each fault on time, check at every step.
 
-After the last fault everything is undone (links healed, nodes started, clocks right), and then all
-must be well within the time that the setup tells (`settle_seconds`). Last, each acknowledged write
-that is gone is named with the way in which it was lost; one that was lost in none of the known ways
-is a failure (`losses.py`). What that means for Sentinels and for a cluster is in
-`sentinelrun.py` and in `clusterrun.py`.
+After the last fault, everything is repaired (links healed, nodes started, clocks corrected), and
+the lab must recover within the setup's `settle_seconds`. Finally, each lost acknowledged write is
+reported with its cause; a loss without a known cause is a failure (`losses.py`). The specifics for
+Sentinel and for a cluster are in `sentinelrun.py` and `clusterrun.py`.
 """
 
 from __future__ import annotations
@@ -25,11 +24,11 @@ from redislab.labs.numbered import Write
 from redislab.labs.writer import Lost, Reign
 from redislab.worlds.base import WorldError
 
-# How often the checks look at the nodes, in seconds: virtual ones, and real ones.
+# The interval between checks, in virtual and in real seconds.
 STEP_SECONDS = {"sim": 0.1}
 STEP_SECONDS_REAL = 0.25
 SETTLE_STEP_SECONDS = 1.0
-# The journal of a run that nobody will read.
+# The journal size for a run whose journal is not kept.
 _MESSAGES_KEPT = 10_000
 
 CONFIG = {
@@ -43,21 +42,21 @@ CONFIG = {
 
 @dataclass(frozen=True, slots=True)
 class Report:
-    """What a schedule has shown.
+    """The result of running a schedule.
 
     Attributes:
-        schedule: what was done.
-        world: where.
-        failures: what must not be.
-        notes: where a flaw has shown that the real program is known to have.
-        lost: the acknowledged writes that are gone, and why.
-        writes, acknowledged: how many writes there were, and how many of them were acknowledged.
-        reads: how many reads were answered.
-        failovers: how many elections were won.
-        reigns: who became the master when.
-        settled_s: seconds from the last fault until all was well; None if that was never.
-        settle_max_s: within how many it had to be.
-        virtual_s, wall_s: how long it took, on the lab's clock and on the wall's.
+        schedule: The schedule that was run.
+        world: The world that it ran in.
+        failures: The violated invariants.
+        notes: Occurrences of flaws that the real program is known to have.
+        lost: The lost acknowledged writes, with their causes.
+        writes, acknowledged: The number of writes, and how many of them were acknowledged.
+        reads: The number of answered reads.
+        failovers: The number of elections won.
+        reigns: The master history: which node became a master, and when.
+        settled_s: Seconds from the last fault until recovery; None if the lab never recovered.
+        settle_max_s: The time limit for the recovery, in seconds.
+        virtual_s, wall_s: The duration on the lab's clock and on the wall clock.
     """
 
     schedule: Schedule
@@ -81,11 +80,11 @@ class Report:
         return not self.failures
 
     def lost_by(self, reason: str) -> int:
-        """How many writes were lost in one way."""
+        """Return the number of writes that were lost for one reason."""
         return sum(each.reason == reason for each in self.lost)
 
     def line(self) -> str:
-        """The report in a line."""
+        """Return a one-line summary of the report."""
         lost = [
             f"{count} {reason}"
             for reason in dict.fromkeys(each.reason for each in self.lost)
@@ -101,24 +100,24 @@ class Report:
         )
 
     def to_dict(self) -> dict[str, Any]:
-        """As plain data that turns into JSON."""
+        """Return the report as plain data for JSON."""
         return asdict(self)
 
 
 class Run(ABC):
-    """One schedule in one world.
+    """The execution of one schedule in one world.
 
     Args:
-        schedule: what to do.
-        world: where.
-        keep_journal: keep all messages, to look at them afterwards (`sim`).
-        options: further options of the lab.
+        schedule: The schedule to run.
+        world: The world to run it in.
+        keep_journal: Whether to keep all messages for later inspection (`sim`).
+        options: Further arguments for the lab.
 
     Attributes:
-        lab: the lab, as long as it runs; `close` ends it.
-        failures: what must not be, so far.
-        notes: where a known flaw has shown.
-        writers, readers: the clients.
+        lab: The lab, which runs until `close`.
+        failures: The violations so far.
+        notes: Occurrences of known flaws.
+        writers, readers: The clients.
     """
 
     lab: Any
@@ -149,11 +148,11 @@ class Run(ABC):
         ]
         self._probes = probes(self._monitor, setup)
 
-    # -- what depends on the lab -----------------------------------------------------------------
+    # -- lab-specific hooks ----------------------------------------------------------------------
 
     @abstractmethod
     def _make(self, options: dict[str, Any]) -> None:
-        """Make the lab, and what is remembered of it."""
+        """Create the lab and the state that its checks need."""
 
     def _make_monitor(self) -> Monitor:
         """Start watching the servers of a lab in `sim`."""
@@ -161,44 +160,44 @@ class Run(ABC):
 
     @abstractmethod
     def _reading(self, host: str) -> tuple[Any, Callable[[str], Awaitable[Any]]]:
-        """A client of asyncio on a host, and how a key is read with it."""
+        """Return an asyncio client on a host, and the function that reads a key with it."""
 
     @abstractmethod
     def _look(self) -> None:
-        """Check the nodes as they are now."""
+        """Check the current state of the nodes."""
 
     @abstractmethod
     def _what_is_wrong(self, since: float) -> str:
-        """Why not all is well though the faults were over at a moment; empty if it is."""
+        """Return why the lab has not recovered since the faults ended, or "" if it has."""
 
     @abstractmethod
     def _lost(self) -> list[Lost]:
-        """The acknowledged writes that are gone; one that cannot be explained is a failure."""
+        """Return the lost acknowledged writes, recording a failure for each unexplained one."""
 
     @abstractmethod
     def _compare(self) -> None:
-        """Nobody writes any more: every replica must have what its master has."""
+        """Check, after writes have stopped, that every replica has its master's data."""
 
     @abstractmethod
     def _reigns(self) -> tuple[Reign, ...]:
-        """Who became a master when."""
+        """Return which node became a master, and when."""
 
     @property
     @abstractmethod
     def _failovers(self) -> int:
-        """How many elections were won."""
+        """The number of elections won."""
 
     # -- the run ---------------------------------------------------------------------------------
 
     def close(self) -> None:
-        """End the lab."""
+        """Close the lab."""
         self.lab.close()
 
     def run(self, on_action: Callable[[Action], object] = lambda _action: None) -> Report:
-        """Do it all.
+        """Run the schedule, wait for the recovery, and return the report.
 
         Args:
-            on_action: told of each action before it is done.
+            on_action: Called with each action before it is applied.
         """
         begun = self.lab.now
         self._begun, self._on_action = begun, on_action
@@ -262,7 +261,7 @@ class Run(ABC):
         self._check()
 
     def _settle(self) -> float | None:
-        """Undo all faults and wait until all is well; how long that took, None for never."""
+        """Repair all faults and wait for recovery; return the seconds taken, or None on timeout."""
         lab = self.lab
         lab.heal()
         for name in self._drifted:
@@ -284,7 +283,7 @@ class Run(ABC):
         return None
 
     def _silent_writer(self, since: float) -> str:
-        """Which client does not write again after a moment, and why; empty for none."""
+        """Describe a client that has not resumed writing after `since`; "" if all have."""
         for writer in self.writers:
             if not any(each.acknowledged and each.sent > since for each in writer.writes[-5:]):
                 return f"{writer.name} does not write again: {writer.writes[-1].error}"
@@ -297,7 +296,7 @@ class Run(ABC):
         return self._monitor.evidence.explain(write.key, write.ended, write.node)
 
     def _node(self, name: str) -> Any:
-        """A node of `sim` itself; None while it does not run."""
+        """Return the node object in `sim`, or None while it is not running."""
         return self.lab.place.running(name)
 
     def _fail(self, what: str) -> None:

@@ -1,4 +1,4 @@
-"""What is done to a lab, and when: a schedule is plain data that turns into JSON and into code.
+"""Fault schedules as plain data that converts to JSON and to Python code.
 
 ```json
 {"seed": 7, "seconds": 60.0, "setup": {"replicas": 2, "sentinels": 3, "quorum": 2},
@@ -27,10 +27,10 @@ from redislab.labs.scenarios.reading import (
 )
 
 LABS = {"sentinel": "SentinelLab", "stack": "StackLab", "cluster": "ClusterLab"}
-"""The labs that can be harmed, and their classes."""
+"""The class name of each lab that supports chaos testing."""
 
 REPL_TIMEOUT_S = 10
-"""A replica gives its master up after so many seconds of silence."""
+"""The `repl-timeout`: the seconds of silence after which a replica drops its master link."""
 
 _HARM = frozenset(FAULTS) - {"restart", "resume", "heal"}
 _TILT_SECONDS = 30.0
@@ -42,17 +42,17 @@ _REJOIN_SECONDS = 5.0
 
 @dataclass(frozen=True, slots=True)
 class Setup:
-    """The lab that a schedule is for.
+    """The parameters of the Sentinel or stack lab that a schedule runs on.
 
     Attributes:
-        replicas, sentinels, quorum: how many.
-        down_after_ms, failover_timeout_ms, parallel_syncs: as in sentinel.conf.
-        writers: clients that write, each on a host of its own.
-        write_rate: writes a second of each.
-        read_rate: reads a second of each.
-        lab: "sentinel", or "stack" for proxies before several masters.
-        shards, proxies: how many; only of a stack.
-        probe_rate: writes a second of a client that checks WAIT; only in `sim`.
+        replicas, sentinels, quorum: The number of replicas and Sentinels, and the quorum.
+        down_after_ms, failover_timeout_ms, parallel_syncs: As in sentinel.conf.
+        writers: The number of writing clients, each on its own host.
+        write_rate: Writes per second of each client.
+        read_rate: Reads per second of each client.
+        lab: "sentinel", or "stack" for proxies in front of several masters.
+        shards, proxies: The number of shards and proxies; only for a stack.
+        probe_rate: Writes per second of the client that checks WAIT; only in `sim`.
     """
 
     replicas: int = 2
@@ -102,13 +102,13 @@ class Setup:
 
     @property
     def settle_seconds(self) -> float:
-        """Within how many seconds all must be well once the faults are over.
+        """The time limit for recovery after the last fault, in seconds.
 
-        The parts follow each other at worst: a Sentinel whose clock has jumped looks on for 30 s
-        (TILT); a dead connection is given up after 15 s, and a replica's after `repl-timeout`; the
-        master is found to be down; the next failover may begin after twice `failover-timeout`, and
-        two elections may have no winner; a failover is over after `failover-timeout`; an old master
-        is told whom to follow after two INFO, and gets the data.
+        In the worst case these delays add up: a Sentinel whose clock has jumped stays in TILT mode
+        for 30 s; a dead connection is dropped after 15 s, and a replica's after `repl-timeout`; the
+        master is detected as down; the next failover may start after twice `failover-timeout`, and
+        two elections may have no winner; a failover ends after `failover-timeout`; an old master is
+        reconfigured after two INFO periods, and then resyncs.
         """
         timeout = self.failover_timeout_ms / 1000
         return (
@@ -123,27 +123,27 @@ class Setup:
 
     @property
     def can(self) -> tuple[Do, ...]:
-        """What can be done to it."""
+        """The kinds of action that a schedule for this lab may contain."""
         return FAULTS
 
     @property
     def arguments(self) -> tuple[str, ...]:
-        """Which of these are arguments of the lab."""
+        """The names of the fields that are passed to the lab's constructor."""
         own = ("replicas", "sentinels", "quorum", "down_after_ms", "failover_timeout_ms")
         return ("proxies", "shards", *own) if self.lab == "stack" else own
 
 
 @dataclass(frozen=True, slots=True)
 class ClusterSetup:
-    """The cluster that a schedule is for.
+    """The parameters of the cluster that a schedule runs on.
 
     Attributes:
-        masters: how many there are at first.
-        replicas: how many each of them has.
+        masters: The initial number of masters.
+        replicas: The number of replicas per master.
         node_timeout_ms: `cluster-node-timeout`.
-        writers, write_rate, read_rate: as in `Setup`.
+        writers, write_rate, read_rate: As in `Setup`.
         lab: "cluster".
-        probe_rate: as in `Setup`.
+        probe_rate: As in `Setup`.
     """
 
     masters: int = 3
@@ -167,7 +167,7 @@ class ClusterSetup:
 
     @property
     def watchers(self) -> list[str]:
-        """Nobody watches over the nodes but they themselves."""
+        """An empty list, because a cluster has no Sentinels."""
         return []
 
     @property
@@ -182,12 +182,12 @@ class ClusterSetup:
 
     @property
     def settle_seconds(self) -> float:
-        """Within how many seconds all must be well once the faults are over.
+        """The time limit for recovery after the last fault, in seconds.
 
-        The parts follow each other at worst: a dead connection is given up after 15 s, and a
-        replica's after `repl-timeout`; a master that has failed is taken to be so for two timeouts;
-        an election is repeated after four, and two may have no winner; who has been with the
-        minority waits for 5 s before it serves; replicas get their data.
+        In the worst case these delays add up: a dead connection is dropped after 15 s, and a
+        replica's after `repl-timeout`; a failed master stays flagged for two node timeouts; an
+        election is retried after four, and two elections may have no winner; a node that was in the
+        minority waits 5 s before it serves again; replicas resync.
         """
         timeout = self.node_timeout_ms / 1000
         return (
@@ -200,24 +200,24 @@ class ClusterSetup:
 
     @property
     def can(self) -> tuple[Do, ...]:
-        """What can be done to it."""
+        """The kinds of action that a schedule for this lab may contain."""
         return (*FAULTS, "reshard", "failover")
 
     @property
     def arguments(self) -> tuple[str, ...]:
-        """Which of these are arguments of the lab."""
+        """The names of the fields that are passed to the lab's constructor."""
         return ("masters", "replicas", "node_timeout_ms")
 
 
 @dataclass(frozen=True, slots=True)
 class Schedule:
-    """What is done to a lab.
+    """A timed sequence of faults and repairs to apply to a lab.
 
     Attributes:
-        seed: of the lab, and of the schedule if it was drawn.
-        seconds: how long it is; after it the faults are undone.
-        setup: the lab.
-        actions: in order of time.
+        seed: The seed of the lab, and of the schedule if it was generated.
+        seconds: The duration, after which all faults are repaired.
+        setup: The lab's parameters.
+        actions: The actions, in chronological order.
     """
 
     seed: int
@@ -227,26 +227,26 @@ class Schedule:
 
     @property
     def faults(self) -> int:
-        """How many of its actions do harm; the others undo it."""
+        """The number of actions that inject a fault, as opposed to repairing one."""
         return sum(
             each.do in _HARM and not (each.do == "drift" and each.rate == 1.0)
             for each in self.actions
         )
 
     def keep(self, places: Collection[int]) -> Schedule:
-        """The same with only some of its actions, by their places."""
+        """Return a copy with only the actions at the given indexes."""
         kept = tuple(each for at, each in enumerate(self.actions) if at in places)
         return replace(self, actions=kept)
 
     def for_world(self, world: str) -> Schedule:
-        """The same without what only the simulation can do."""
+        """Return the schedule without the actions that the world cannot perform."""
         if world == "sim":
             return self
         kept = tuple(each for each in self.actions if each.do not in OF_SIM_ONLY)
         return replace(self, actions=kept)
 
     def code(self) -> str:
-        """A Python program that does it by hand."""
+        """Return a Python program that performs the schedule."""
         setup = self.setup
         words = [f"{name}={getattr(setup, name)}" for name in setup.arguments]
         made_by = LABS[setup.lab]
@@ -259,7 +259,7 @@ class Schedule:
         return "\n".join([*lines, *program(self.actions, 0.0, self.seconds)]) + "\n"
 
     def to_json(self) -> str:
-        """As JSON, one action a line."""
+        """Serialize the schedule to JSON, with one action per line."""
         default = {**asdict(type(self.setup)()), "lab": Setup().lab}
         setup = {
             name: value for name, value in asdict(self.setup).items() if value != default[name]
@@ -269,10 +269,10 @@ class Schedule:
 
     @classmethod
     def from_json(cls, text: str | bytes) -> Self:
-        """Read what `to_json` has written.
+        """Parse the output of `to_json`.
 
         Raises:
-            ValueError: it is none; the message says what is wrong.
+            ValueError: The text is not a valid schedule; the message says what is wrong.
         """
         told = read_json(text)
         if not isinstance(told, dict) or not {"seed", "seconds"} <= told.keys():

@@ -1,9 +1,9 @@
-"""Watch the Sentinels of a lab in `sim`, for each master that they monitor.
+"""Monitor the Sentinels of a lab in `sim`, for each master that they monitor.
 
-It applies the rules of `checks.py`, and those that need all logs in their true order:
+It applies the invariants of `checks.py`, and those that need all logs in their true order:
 
 - A master is objectively down only if a quorum of Sentinels has seen it down.
-- A leader has the votes of most Sentinels, and of at least the quorum.
+- A leader has the votes of a majority of Sentinels, and of at least the quorum.
 - A server is promoted only after a leader has selected it.
 """
 
@@ -20,13 +20,13 @@ from redislab.worlds.base import LogLine
 
 
 class SentinelMonitor:
-    """Watches the Sentinels of one lab.
+    """Monitors the Sentinels of one lab.
 
     Args:
-        lab: in `sim`.
-        setup: of the lab.
-        checks: for each master, by the name under which it is monitored.
-        failures: the list to which it adds what is wrong.
+        lab: A lab in `sim`.
+        setup: The lab's parameters.
+        checks: The checks of each master, by the name under which it is monitored.
+        failures: The list to append violations to.
     """
 
     def __init__(
@@ -38,19 +38,20 @@ class SentinelMonitor:
         self._failures = failures
         self._watchers = setup.watchers
         self._votes: dict[tuple[str, str, int], set[str]] = {}  # by master, candidate and epoch
-        # Who has ever seen each master down. Not by address: as in Redis, what the peers have said
-        # about the old master still counts for some seconds after a switch.
+        # The Sentinels that have ever seen each master down. Keyed by name, not by address: as in
+        # Redis, the peers' reports about the old master still count for some seconds after a
+        # switch.
         self._seen_down: dict[str, set[str]] = {}
         self._selected: set[str] = set()
         lab.place.log_watchers.append(self._line)
 
     def ended(self, name: str) -> None:
-        """Record that a node has only its files when it comes back."""
+        """Record that a node has exited and will restart with only its files."""
         for checks in self._checks.values():
             checks.ended(name)
 
     def look(self) -> None:
-        """Check the Sentinels as they are now."""
+        """Check the current state of the Sentinels."""
         nodes = {name: self._lab.place.running(name) for name in self._watchers}
         states = {name: node.state for name, node in nodes.items() if node is not None}
         for service, checks in self._checks.items():
@@ -94,7 +95,7 @@ class SentinelMonitor:
                 self._votes.setdefault(key, set()).add(name)
 
     def _check_leader(self, name: str, state: SentinelState, service: str) -> None:
-        # A candidate that hears of a later epoch asks for votes in that one, as in Redis.
+        # A candidate that learns a later epoch requests votes in that epoch, as in Redis.
         epochs = (state.masters[service].failover_epoch, state.current_epoch)
         votes = len(set().union(*(self._votes.get((service, state.my_id, e), ()) for e in epochs)))
         needed = max(self._setup.sentinels // 2 + 1, self._setup.quorum)

@@ -1,7 +1,7 @@
-"""A schedule with Sentinels: who must be the master when all is well, and how writes were lost.
+"""Run a fault schedule on a Sentinel lab, then check its recovery and explain lost writes.
 
-When the faults are over there must be one master that every Sentinel names, every other server
-follows it, and clients write again.
+After the faults, every Sentinel must name the same master, every other server must follow it, and
+clients must be able to write again.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ from redislab.worlds.base import OBSERVER
 
 
 class SentinelRun(Run):
-    """A schedule of a `SentinelLab`."""
+    """The execution of a schedule on a `SentinelLab`."""
 
     lab: SentinelLab
 
@@ -83,7 +83,7 @@ class SentinelRun(Run):
             for line in fresh:
                 self.checks.line(name, line)
 
-    # -- the end ---------------------------------------------------------------------------------
+    # -- final checks ----------------------------------------------------------------------------
 
     def _what_is_wrong(self, since: float) -> str:
         now = self.lab.snapshot()
@@ -111,7 +111,7 @@ class SentinelRun(Run):
         return found
 
     def _compare(self) -> None:
-        """Nobody writes any more: every replica must have what its master has."""
+        """Check, after writes have stopped, that every replica has its master's data."""
         keys = [write.key for writer in self.writers for write in writer.writes]
         had: dict[str, list[Any]] = {}
         try:
@@ -139,7 +139,7 @@ def _is_in_sync(now: SentinelSnapshot) -> bool:
 
 
 def _summary(now: Any) -> str:
-    """What is not as it should be, in a line."""
+    """Return a one-line summary of the Sentinels, servers and replicas, for a failure message."""
     opinions = ", ".join(
         f"{each.name}: {each.master or 'no answer'} {'/'.join(each.flags)}"
         f"{' tilt' if each.tilt else ''} {each.others}+{each.replicas} {each.failover}".rstrip()

@@ -1,9 +1,8 @@
-"""A schedule that fails, made shorter: whatever can be left out and it still fails.
+"""Minimize a failing schedule by removing the actions that the failure does not need.
 
-It is Zeller's delta debugging (https://www.debuggingbook.org/html/DeltaDebugger.html): leave out
-halves, then quarters, and so on down to single actions. What is left is short, though not always
-the shortest: a fault that is not undone any more lasts to the end of the schedule, which is part
-of the game.
+This is Zeller's delta debugging (https://www.debuggingbook.org/html/DeltaDebugger.html): remove
+halves, then quarters, and so on down to single actions. The result is short, but not always
+minimal. A fault whose repair was removed lasts until the end of the schedule, which is intended.
 """
 
 from __future__ import annotations
@@ -19,12 +18,12 @@ RUNS_MAX = 200
 def shrink(
     schedule: Schedule, fails: Callable[[Schedule], bool], runs_max: int = RUNS_MAX
 ) -> Schedule:
-    """A part of a schedule that fails as well.
+    """Return a subset of a failing schedule that also fails.
 
     Args:
-        schedule: that fails.
-        fails: carries a schedule out, and tells whether it fails.
-        runs_max: how often that may be asked.
+        schedule: A failing schedule.
+        fails: Runs a schedule and returns whether it fails.
+        runs_max: The maximum number of runs for removing actions.
     """
     kept = list(range(len(schedule.actions)))
     parts = 2
@@ -48,7 +47,7 @@ def shrink(
 
 
 def _without_the_rest(schedule: Schedule, fails: Callable[[Schedule], bool]) -> Schedule:
-    """The same without the time after its last action, if it fails then as well."""
+    """End the schedule shortly after its last action, if it then still fails."""
     last = max((action.at for action in schedule.actions), default=0.0)
     shorter = replace(schedule, seconds=min(schedule.seconds, last + 1.0))
     return shorter if fails(shorter) else schedule

@@ -1,7 +1,7 @@
-"""What is seen of Sentinels while a schedule runs.
+"""Observe the state of Sentinels while a schedule runs.
 
-In `sim` their state is read as it is, which costs no message and sees what no reply tells. In the
-real worlds it is what they answer.
+In `sim` their state is read directly, which sends no messages and shows what no reply exposes. In
+the real worlds it comes from their replies.
 """
 
 from __future__ import annotations
@@ -15,16 +15,16 @@ from redislab.sentinel.model import Master, SentinelState
 
 @dataclass(frozen=True, slots=True)
 class Sight:
-    """A Sentinel at one moment.
+    """The observed state of a Sentinel at one moment.
 
     Attributes:
-        name: which one.
-        epoch: the greatest epoch that it has heard of; -1 where that cannot be seen.
-        config_epoch: of the master that it names.
-        leader_epoch: in which it voted last; -1 where that cannot be seen.
-        leader: for whom; empty for nobody.
-        master: the address of the master that it names.
-        leads: whether a failover of its own is under way.
+        name: The Sentinel's name.
+        epoch: Its current epoch; -1 if that cannot be observed.
+        config_epoch: The config epoch of the master that it names.
+        leader_epoch: The epoch of its last vote; -1 if that cannot be observed.
+        leader: The Sentinel that it voted for; empty for none.
+        master: The address of the master that it names.
+        leads: Whether it has a failover of its own in progress.
     """
 
     name: str
@@ -37,7 +37,7 @@ class Sight:
 
 
 def sights(lab: SentinelLab) -> list[Sight]:
-    """Ask every Sentinel that answers."""
+    """Return an observation of every Sentinel that answers."""
     now = lab.snapshot()
     addresses = {node.name: f"{node.host}:{node.port}" for node in lab.servers}
     return [
@@ -45,11 +45,11 @@ def sights(lab: SentinelLab) -> list[Sight]:
             each.name,
             -1,
             each.config_epoch,
-            # It is asked for the vote about the master that it named a moment ago: of one that it
-            # has left meanwhile it knows nothing, and says 0.
+            # The vote is queried for the master that the Sentinel named a moment ago. If it has
+            # switched masters since, it knows nothing about the old one and replies 0.
             each.leader_epoch or -1,
             each.leader,
-            # The leader of a failover shows the old address with the new epoch until its end.
+            # The leader of a failover reports the old address with the new epoch until it finishes.
             "" if each.failover else addresses.get(each.master, each.master),
             bool(each.failover),
         )
@@ -59,7 +59,7 @@ def sights(lab: SentinelLab) -> list[Sight]:
 
 
 def sight(name: str, state: SentinelState, master: Master) -> Sight:
-    """What can be seen of a Sentinel's state."""
+    """Return an observation of a Sentinel's internal state."""
     return Sight(
         name,
         state.current_epoch,

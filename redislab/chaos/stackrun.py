@@ -1,12 +1,13 @@
-"""One schedule, carried out on the whole stack: clients write through the shared address.
+"""Run a fault schedule on the full stack, with clients writing through the virtual IP.
 
-After the last fault everything is undone. Then all must be well within a time: every shard has one
-master that all Sentinels name and all proxies send to, one proxy has the address, and the clients
-write again. Meanwhile, two proxies that hear each other must not both have the address for long.
+After the last fault, everything is repaired and the stack must recover within a time limit: every
+shard has one master that all Sentinels name and all proxies send to, one proxy holds the virtual
+IP, and the clients write again. During the run, two proxies that can reach each other must not both
+hold the virtual IP for long.
 
-A client does not know which server has acknowledged a write. In `sim` the record of the key's
-copies tells (`losses.py`). In the other worlds a lost write is explained if one of the servers that
-a proxy sent it to was replaced.
+A client does not know which server acknowledged a write. In `sim`, the record of the key's copies
+shows it (`losses.py`). In the other worlds, a lost write is explained if one of the servers that a
+proxy sent it to was replaced.
 """
 
 from __future__ import annotations
@@ -32,28 +33,28 @@ from redislab.worlds.floating import FORGET_SECONDS
 
 _STEP_SECONDS = 0.5
 _SETTLE_STEP_SECONDS = 1.0
-# Advertisements that are slowed down, and one that is lost.
+# Allows for delayed VRRP advertisements and for one that is lost.
 _CLAIMED_SECONDS_MAX = 8.0
-# A Sentinel runs its script again after 30 s, then after 60 and 120 more.
+# A Sentinel retries its script after 30 s, then after 60 and 120 more.
 _SCRIPT_SECONDS = 210.0
 
 
 def stack_settle_seconds(setup: Setup) -> float:
-    """Within how many seconds all must be well once the faults are over."""
+    """Return the time limit for recovery after the last fault, in seconds."""
     return setup.settle_seconds + _SCRIPT_SECONDS + FORGET_SECONDS
 
 
 class StackRun:
-    """One schedule in one world; see `redislab.chaos.run.Run`.
+    """The execution of one schedule on a `StackLab`; see `redislab.chaos.run.Run`.
 
     Args:
-        schedule: what to do.
-        world: where.
-        keep_journal: keep all messages, to look at them afterwards (`sim`).
-        options: further options of the lab.
+        schedule: The schedule to run.
+        world: The world to run it in.
+        keep_journal: Whether to keep all messages for later inspection (`sim`).
+        options: Further arguments for the lab.
 
     Attributes:
-        lab: the lab, as long as it runs; `close` ends it.
+        lab: The lab, which runs until `close`.
     """
 
     def __init__(
@@ -94,11 +95,11 @@ class StackRun:
         self._probes = probes(self._monitor, setup)
 
     def close(self) -> None:
-        """End the lab."""
+        """Close the lab."""
         self.lab.close()
 
     def run(self, on_action: Callable[[Action], object] = lambda _action: None) -> Report:
-        """Do it all; `on_action` is called with each action before it is done."""
+        """Run the schedule and return the report, calling `on_action` before each action."""
         lab, begun = self.lab, self.lab.now
         for action in self.schedule.actions:
             self._pass_until(begun + action.at)
@@ -138,7 +139,7 @@ class StackRun:
             time.perf_counter() - self._began,
         )
 
-    # -- inside ----------------------------------------------------------------------------------
+    # -- internals -------------------------------------------------------------------------------
 
     def _pass_until(self, moment: float) -> None:
         step = STEP_SECONDS.get(self._world, _STEP_SECONDS)
@@ -153,7 +154,7 @@ class StackRun:
                 monitor.look()
 
     def _check_address(self) -> None:
-        """Two that hear each other must not both have the address for long."""
+        """Check that two proxies that can reach each other do not both hold the IP for long."""
         lab, holders = self.lab, self.lab.holders
         apart = set(lab.cuts)
         claimed = any(
@@ -168,7 +169,7 @@ class StackRun:
             self._claimed_since = float("inf")
 
     def _settle(self) -> float | None:
-        """Undo all faults and wait until all is well; how long that took, None for never."""
+        """Repair all faults and wait for recovery; return the seconds taken, or None on timeout."""
         lab = self.lab
         lab.heal()
         for name in lab.nodes:
@@ -208,7 +209,7 @@ class StackRun:
                 yield lost
 
     def _explain(self, request: Request, reigns: list[Reign]) -> Lost:
-        """In which way a write may have been lost, by the servers that may have had it."""
+        """Explain a lost write from the servers that may have received it."""
         assert request.ended is not None, "it was acknowledged"
         if self._monitor is not None:
             return self._monitor.evidence.explain(request.key, request.ended)

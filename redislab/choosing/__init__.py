@@ -1,13 +1,13 @@
-"""Which mode for which load: rules as plain data, and the plans that follow from them.
+"""Choose a Redis deployment mode for a workload, using rules stored as plain data.
 
     from redislab.choosing import choose
 
     choose(data_gb=2, data_year_gb=5, reads=2000, writes=200, outage_s=60)
 
-`rules.toml` has all rules, each with the lesson that showed it. `rules.py` reads them, and lets you
-change them. `formulas.py` turns a formula into a small tree, which Python and the page's JavaScript
-both evaluate, so a page without Python plans by the very same rules. `plans.py` makes a plan for
-each mode, and `words.py` writes figures as people say them.
+`rules.toml` has all the rules, each with the lesson that demonstrates it. `rules.py` reads them and
+lets you change them. `formulas.py` parses a formula into a small tree that both Python and the
+page's JavaScript evaluate, so a page without Python plans by the same rules. `plans.py` computes a
+plan for each mode, and `formatting.py` formats the figures for people.
 """
 
 from redislab.choosing.formulas import FormulaError

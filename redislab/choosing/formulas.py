@@ -1,10 +1,10 @@
-"""Formulas as in a spreadsheet: text becomes a tree of plain data, and a tree becomes a number.
+"""Parse spreadsheet-style formulas into trees of plain data, and evaluate the trees.
 
-    tree("max(3, data / room)")    ["max", 3, ["/", "data", "room"]]
+    parse_formula("max(3, data / room)")    ["max", 3, ["/", "data", "room"]]
 
-A tree is a number, a name, or a list of an operation and its arguments, so it travels as JSON.
-`static/kind-choosing.js` of the views evaluates the same trees in a browser; a test holds both
-against each other. Nothing is ever executed as Python.
+A tree is a number, a name, or a list of an operation and its arguments, so it can be sent as JSON.
+The views' `static/kind-choosing.js` evaluates the same trees in a browser, and a test compares the
+two. Nothing is ever executed as Python.
 """
 
 from __future__ import annotations
@@ -18,11 +18,11 @@ Tree: TypeAlias = "float | str | list[Tree]"
 
 
 class FormulaError(ValueError):
-    """A formula cannot be read; the message shows it and says what is wrong."""
+    """A formula is invalid; the message quotes it and says what is wrong."""
 
 
 def _divided(a: float, b: float) -> float:
-    """Nothing shared by nobody is nothing; anything else is endless."""
+    """Divide, with 0 / 0 defined as 0 and any other division by zero as infinity."""
     if b == 0:
         return 0.0 if a == 0 else math.copysign(math.inf, a)
     return a / b
@@ -52,12 +52,12 @@ _SIGNS: dict[type[ast.AST], str] = {
     ast.Gt: ">",
     ast.Lt: "<",
 }
-_ARGUMENTS = {"min": 2, "max": 2, "ceil": 1, "floor": 1}  # at least, and for the last two at most
+_ARGUMENTS = {"min": 2, "max": 2, "ceil": 1, "floor": 1}  # the minimum; exact for ceil and floor
 _HELP = "it may have numbers, names, + - * / ( ), min, max, ceil, floor, and `a if b > c else d`"
 
 
 def tree(formula: str | float) -> Tree:
-    """The tree of a formula. Raises FormulaError for what is none."""
+    """Parse a formula into a tree; raise FormulaError if it is invalid."""
     if not isinstance(formula, str):
         return _number(formula, str(formula))
     try:
@@ -68,7 +68,7 @@ def tree(formula: str | float) -> Tree:
 
 
 def names(branch: Tree) -> set[str]:
-    """The names that a tree needs the values of."""
+    """Return the variable names that a tree refers to."""
     if isinstance(branch, str):
         return {branch}
     if isinstance(branch, list):
@@ -77,7 +77,7 @@ def names(branch: Tree) -> set[str]:
 
 
 def value(branch: Tree, known: Mapping[str, float]) -> float:
-    """The value of a tree, where names have these values. Raises KeyError for another name."""
+    """Evaluate a tree with the given variables; raise KeyError for an unknown name."""
     if isinstance(branch, str):
         return known[branch]
     if not isinstance(branch, list):

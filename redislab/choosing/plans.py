@@ -1,7 +1,7 @@
-"""A plan for each mode: its figures, or the one number that rules it out.
+"""Compute a plan for each deployment mode: its figures, or the limit that rules it out.
 
-`choose` takes needs and returns plain data. Nothing is weighed against anything else and nothing is
-a score: a mode keeps to every limit, or it breaks one.
+`choose` takes needs and returns plain data. There is no weighting or scoring: a mode either stays
+within every limit or exceeds one.
 """
 
 from __future__ import annotations
@@ -20,16 +20,16 @@ from redislab.choosing.words import say
 
 @dataclass(frozen=True, slots=True)
 class Plan:
-    """What a mode would look like.
+    """The sizing and expected behavior of one deployment mode.
 
     Attributes:
         mode: "single", "replicas", "sentinel", "cluster" or "proxy".
-        name: the mode in words.
-        figures: everything that was calculated, by the names of the rules.
-        ruled_out: the number that rules the mode out, in a sentence; empty if none does.
-        lesson: the lesson that showed that rule, such as "3.1"; empty if none rules it out.
-        minute: what the worst minute looks like.
-        settings: the directives that follow from the needs, with their values in seconds.
+        name: The display name of the mode.
+        figures: All calculated values, by rule name.
+        ruled_out: A sentence about the limit that rules the mode out; empty if none does.
+        lesson: The lesson that demonstrates that rule, such as "3.1"; empty if the mode fits.
+        minute: A description of the worst-case minute.
+        settings: The configuration directives derived from the needs, with values in seconds.
     """
 
     mode: str
@@ -42,11 +42,11 @@ class Plan:
 
     @property
     def fits(self) -> bool:
-        """Whether the mode can do it."""
+        """Whether the mode meets all the needs."""
         return not self.ruled_out
 
     def __getitem__(self, figure: str) -> float:
-        """A figure by the name of its rule; raises KeyError with the names that come close."""
+        """Return a figure by its rule name; raise KeyError that suggests similar names."""
         if figure not in self.figures:
             raise KeyError(f"{self.mode} has no figure {figure!r}{meant(figure, self.figures)}")
         return self.figures[figure]
@@ -54,7 +54,7 @@ class Plan:
 
 @dataclass(frozen=True, slots=True)
 class Choice:
-    """The plans of all modes for the same needs; a notebook shows them as a table."""
+    """The plans of all modes for one set of needs; a notebook shows them as a table."""
 
     needs: dict[str, float]
     plans: tuple[Plan, ...]
@@ -62,23 +62,23 @@ class Choice:
 
     @property
     def fits(self) -> list[str]:
-        """The modes that can do it."""
+        """The modes that meet all the needs."""
         return [plan.mode for plan in self.plans if plan.fits]
 
     def __getitem__(self, mode: str) -> Plan:
-        """The plan of a mode; raises KeyError with the names that there are."""
+        """Return the plan of a mode; raise KeyError that suggests valid names."""
         plans = {plan.mode: plan for plan in self.plans}
         if mode not in plans:
             raise KeyError(f"there is no mode {mode!r}{meant(mode, plans)}")
         return plans[mode]
 
     def to_plain(self) -> dict[str, Any]:
-        """The needs and the plans, as JSON has them."""
+        """Return the needs and the plans as JSON data."""
         return {"needs": self.needs, "plans": [asdict(plan) for plan in self.plans]}
 
     @property
     def rows(self) -> list[tuple[str, str, str, str, str, str]]:
-        """A row for each mode: its name, servers, memory of each, cost, longest outage, verdict."""
+        """One row per mode: name, servers, memory per server, cost, longest outage, verdict."""
         return [
             (
                 plan.name,
@@ -113,7 +113,7 @@ class Choice:
 
 
 _ROUNDING = 1e-9
-"""A figure that is calculated to keep to a limit is not above it by the last digit of a float."""
+"""The relative tolerance that keeps float rounding from pushing a figure over its limit."""
 
 HEAD = ("mode", "servers", "memory of each", "cost a month", "outage", "verdict")
 
@@ -121,18 +121,18 @@ HEAD = ("mode", "servers", "memory of each", "cost a month", "outage", "verdict"
 def choose(
     needs: Mapping[str, float] | None = None, *, rules: Rules = RULES, **more: float
 ) -> Choice:
-    """Plan every mode for these needs.
+    """Compute a plan for every deployment mode from the given needs.
 
         choose(data_gb=2, data_year_gb=5, reads=2000, writes=200)
 
     Args:
-        needs: what you need, by the names in `rules.toml`. What you leave out is as it says there.
-        rules: the rules to plan by.
-        more: the same as `needs`.
+        needs: Your needs, by the names in `rules.toml`. Omitted needs take the defaults there.
+        rules: The planning rules.
+        more: Further needs, as keyword arguments.
 
     Raises:
-        TypeError: there is no such need, or its value is no number; the message says which.
-        ValueError: a value is negative, or zero where that makes no sense.
+        TypeError: A need is unknown, or its value is not a number; the message says which.
+        ValueError: A value is negative, or zero where zero is not allowed.
     """
     given = {name: each["is"] for name, each in rules.needs.items()}
     for name, wanted in {**(needs or {}), **more}.items():
@@ -165,7 +165,7 @@ def _plan(mode: str, needs: Mapping[str, float], rules: Rules) -> Plan:
         if figure in figures and figures[figure] > most * (1 + _ROUNDING):
             unit = units[figure]
             ruled_out = limit["says"].format(figure=told[figure], most=say(most, unit))
-            # What showed the figure says more than what showed the limit.
+            # Prefer the lesson of the figure, which is more specific than that of the limit.
             lesson = parts["figures"].get(figure, limit)["lesson"]
             break
     own = {name: each for name, each in figures.items() if name not in needs}

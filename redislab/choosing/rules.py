@@ -1,7 +1,7 @@
-"""The rules that plans are made by: what `rules.toml` says, or a reader's own file.
+"""Load and validate the planning rules, from `rules.toml` or from a reader's own file.
 
 A rule is a dict with `is` (a number or a formula), `unit`, `why` and `lesson`. Assumptions are
-named as in the file, "lag_s"; a figure of one mode has the mode before it, "sentinel.down_s".
+named as in the file ("lag_s"); a figure of one mode is prefixed with the mode ("sentinel.down_s").
 """
 
 from __future__ import annotations
@@ -19,18 +19,18 @@ from redislab.choosing.formulas import FormulaError, Tree, names, tree
 
 Rule = dict[str, Any]
 
-_SHARED = ("needs", "assume", "figures")  # sections that hold for every mode, in their order
+_SHARED = ("needs", "assume", "figures")  # sections that apply to every mode, in order
 
 
 class Rules:
-    """Rules that fit together: every formula names only what is known when its turn comes.
+    """A validated rule set, in which each formula refers only to names defined before it.
 
     Args:
-        sheet: what a file says, as `tomllib` reads it.
+        sheet: The contents of a rules file, as parsed by `tomllib`.
 
     Raises:
-        FormulaError: a formula cannot be read, or names something that is not known there.
-        ValueError: the file lacks a section or a rule lacks a part.
+        FormulaError: A formula is invalid, or refers to a name that is not defined at that point.
+        ValueError: A section or a part of a rule is missing.
     """
 
     def __init__(self, sheet: Mapping[str, Any]) -> None:
@@ -42,11 +42,11 @@ class Rules:
 
     @classmethod
     def read(cls, path: str | Path) -> Rules:
-        """The rules in a file like `rules.toml`.
+        """Read the rules from a file in the format of `rules.toml`.
 
         Raises:
-            OSError: the file cannot be read.
-            ValueError: it is no TOML, or its rules do not fit together; the message says where.
+            OSError: The file cannot be read.
+            ValueError: The file is not TOML, or its rules are inconsistent; the message says where.
         """
         text = Path(path).read_text(encoding="utf-8-sig")
         try:
@@ -57,14 +57,14 @@ class Rules:
     def change(
         self, changes: Mapping[str, str | float] | None = None, **more: str | float
     ) -> Rules:
-        """The same rules with other numbers or formulas.
+        """Return a copy of the rules with some numbers or formulas replaced.
 
             RULES.change(lag_s=1.0)
             RULES.change({"cluster.servers": "max(3, masters)", "limits.nodes": 2000})
 
         Raises:
-            KeyError: there is no such rule; the message has the names that come close.
-            FormulaError: the new formula does not fit.
+            KeyError: There is no such rule; the message suggests similar names.
+            FormulaError: A new formula is invalid.
         """
         sheet = copy.deepcopy(self.sheet)
         places = dict(_places(sheet))
@@ -76,7 +76,7 @@ class Rules:
 
     @property
     def needs(self) -> dict[str, Rule]:
-        """What a reader puts in, by name."""
+        """The inputs that a reader provides, by name."""
         needs: dict[str, Rule] = self.sheet["needs"]
         return needs
 
@@ -87,15 +87,15 @@ class Rules:
         return modes
 
     def steps(self, mode: str) -> list[tuple[str, Tree]]:
-        """The figures of a mode and their trees, in the order in which they follow."""
+        """Return a mode's figures and their formula trees, in evaluation order."""
         return self._trees[mode]
 
     def most(self, limit: str) -> Tree:
-        """The tree of a limit."""
+        """Return the formula tree of a limit's maximum."""
         return tree(self.sheet["limits"][limit]["most"])
 
     def units(self, mode: str) -> dict[str, str]:
-        """What the needs and figures of a mode are counted in, by their names."""
+        """Return the unit of each need and figure of a mode, by name."""
         shared = [self.sheet[name] for name in _SHARED]
         sections = (*shared, self.modes[mode]["figures"], self.sheet.get("totals", {}))
         return {
@@ -103,9 +103,9 @@ class Rules:
         }
 
     def to_plain(self) -> dict[str, Any]:
-        """All a page needs to plan by these rules, as JSON has it: trees in place of formulas.
+        """Return the rules as JSON data for a page, with trees in place of formulas.
 
-        What has an order is a list, because JSON objects may be sorted on their way.
+        Ordered data is stored in lists, because JSON objects may be sorted in transit.
         """
         modes = [
             {
@@ -151,7 +151,7 @@ class Rules:
         )
 
     def _rows(self) -> Iterator[tuple[str, str, str, str]]:
-        """Every rule but the needs: its name, its formula, why, and the lesson."""
+        """Yield the name, formula, reason and lesson of every rule except the needs."""
         for name, rule in _places(self.sheet):
             if "most" in rule:
                 formula = f"{rule['figure']} <= {rule['most']}"
@@ -160,7 +160,7 @@ class Rules:
                 yield name, str(rule["is"]), rule.get("why", ""), rule.get("lesson", "")
 
     def _grown(self) -> dict[str, list[tuple[str, Tree]]]:
-        """The steps of every mode, each checked to name only what comes before it."""
+        """Parse every mode's formulas, checking that each refers only to earlier names."""
         grown: dict[str, list[tuple[str, Tree]]] = {}
         for mode, parts in self.modes.items():
             known = set(self.needs)
@@ -179,7 +179,7 @@ class Rules:
 
 
 def meant(name: str, there: Mapping[str, object] | set[str]) -> str:
-    """A hint at names that come close to one that is not there."""
+    """Return an error message suffix that suggests names similar to an unknown one."""
     close = get_close_matches(name, list(there), n=3, cutoff=0.5)
     return f"; did you mean {' or '.join(close)}?" if close else f"; there are {', '.join(there)}"
 
@@ -191,7 +191,7 @@ def _check(unknown: set[str], where: str, known: set[str]) -> None:
 
 
 def _places(sheet: dict[str, Any]) -> Iterator[tuple[str, Rule]]:
-    """Every rule by its name."""
+    """Yield every rule with its qualified name."""
     for section in (*_SHARED, "totals"):
         yield from sheet.get(section, {}).items()
     for mode, parts in sheet["modes"].items():

@@ -1,7 +1,7 @@
-"""Figures as people say them: "15 minutes", "43,000 requests a second", "3.75 GB".
+"""Format figures for people: "15 minutes", "43,000 requests a second", "3.75 GB".
 
-`static/kind-choosing.js` of the views has the same words for a page without Python; a test holds
-both against each other. So this rounds half up, as JavaScript does.
+The views' `static/kind-choosing.js` has the same formatting for a page without Python, and a test
+compares the two. This module therefore rounds half up, as JavaScript does.
 """
 
 from __future__ import annotations
@@ -9,14 +9,14 @@ from __future__ import annotations
 import math
 
 ANY = 1e12
-"""So many lost writes and more mean: any number, it is a cache."""
+"""A lost-write limit of this size or more means that any loss is acceptable, as for a cache."""
 
 _TIMES = ((86_400, "day"), (3600, "hour"), (60, "minute"), (1, "second"))
 _LARGE = ((1e12, "trillion"), (1e9, "billion"), (1e6, "million"))
 
 
 def number(value: float) -> str:
-    """A number with three digits at most, and whole from 100 on."""
+    """Format a number with at most three significant digits, or as an integer from 100 up."""
     if math.isinf(value):
         return "endlessly many"
     for size, name in _LARGE:
@@ -30,11 +30,11 @@ def number(value: float) -> str:
 
 
 def say(value: float, unit: str) -> str:
-    """A figure in words.
+    """Format a figure with its unit.
 
     Args:
-        value: the figure.
-        unit: "s", "GB", "/s", "money", or the name of what is counted, in the plural.
+        value: The figure.
+        unit: "s", "GB", "/s", "money", or the plural name of what is counted.
     """
     if unit == "s":
         return _time(value)
@@ -59,7 +59,7 @@ def _half_up(value: float) -> float:
 
 
 def _time(seconds: float) -> str:
-    """A time in its largest unit that fits twice, or in seconds."""
+    """Format a duration in the largest unit that fits at least twice, or in seconds."""
     for size, name in _TIMES:
         if seconds >= 2 * size or size == 1:
             told = number(seconds / size if seconds < 10 * size else _half_up(seconds / size))

@@ -1,17 +1,18 @@
-"""What readers see: live widgets in a notebook, replays of recorded runs on a page.
+"""Views: live widgets in a notebook, and replays of recorded runs on a web page.
 
-Every view draws a `Recording` (`recording.py`) with one small JavaScript module (`static/`). It
-keeps its state itself, and says as plain data what its reader can do (`controls.py`). A `Channel`
-(`channel.py`) carries frames out and commands in, as JSON. So one view has three hosts: a notebook
-makes widgets of it (`widget.py`), a page runs it in a worker, and a recording needs neither
-(`static.py`). ipywidgets, anywidget and plotly are imported when a notebook shows something.
+Every view draws a `Recording` (`recording.py`) with one small JavaScript module (`static/`). A view
+holds its own state and describes its controls as plain data (`controls.py`). A `Channel`
+(`channel.py`) carries frames out and commands in, as JSON. One view therefore has three hosts: a
+notebook turns it into widgets (`widget.py`), a page runs it in a worker, and a static replay needs
+neither (`static.py`). ipywidgets, anywidget and plotly are imported only when a notebook displays
+something.
 
-`labview.py` is what the views of several nodes have in common, and `timed.py` lets time run. In
-`sim` the drawing asks for one step after the other, so time runs only while somebody looks, and
-never beside a cell. JupyterLab handles the messages of widgets in a thread of their own; the view
-of a simulation hands them to the thread of the cells. `scenarios.py` goes back to a moment of a run
-and on from there, `script.py` is the same for views with logic of their own, and `alive.py` makes a
-live view of a recording. `labs.py` says which view shows which lab.
+`labview.py` has the base classes for views of multi-node labs, and `timed.py` has the playback
+clock. In `sim` the front end requests one time step after another, so time advances only while the
+view is open, and never concurrently with a cell. JupyterLab handles widget messages in a separate
+thread; the view of a simulation forwards them to the thread that runs the cells. `scenarios.py`
+rewinds and forks a run, `script.py` does the same for views with their own logic, and `alive.py`
+turns a recording into a live view. `labs.py` maps each lab to its views.
 """
 
 import sys
@@ -132,7 +133,7 @@ _HOMES = {
 
 
 def __getattr__(name: str) -> Any:
-    """Import a public name from its home on first use; AttributeError for any other name."""
+    """Import a public name lazily from its module; raise AttributeError for any other name."""
     home = _HOMES.get(name)
     if home is None:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

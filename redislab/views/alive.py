@@ -1,11 +1,10 @@
-"""A recording comes alive: a lab that has come as far as the run that was recorded, and its view.
+"""Resume a recording as a live view, by replaying its scenario in a simulation.
 
-A recording that can do this has the run in `meta["scenario"]`, as JSON. `take_over` does all of it
-again in a simulation, up to the moment that a reader looks at, and from then on the reader does
-otherwise:
+A resumable recording has its run in `meta["scenario"]`, as JSON. `resume_recording` replays that
+run up to the moment the reader is looking at, and the reader continues from there:
 
 ```python
-view = take_over(recording, time=14.5)
+view = resume_recording(recording, time=14.5)
 view.watch.kill("redis-2")
 ```
 """
@@ -31,7 +30,7 @@ VIEWS = {
     "replication": ("replication", "TopologyView"),
     "backlog": ("replication", "BacklogView"),
 }
-"""For each kind of recording the view that shows such a lab: the module and the class."""
+"""The module and class of the live view for each kind of recording."""
 
 SCRIPTED = {
     "ring": ("ring", "RingView"),
@@ -39,20 +38,20 @@ SCRIPTED = {
     "byhand": ("byhand", "HandView"),
     "partition": ("partition", "PartitionView"),
 }
-"""Likewise for views that do more than to watch a lab (`script.py`)."""
+"""The module and class of each view that records its own steps (`script.py`)."""
 
 
 def take_over(recording: Recording | str | bytes, time: float | None = None) -> View:
-    """A live view at the moment that a recording shows.
+    """Return a live view positioned at a moment of a recording.
 
-    It begins with the frames of the recording up to that moment.
+    The view starts with the recording's frames up to that moment.
 
     Args:
-        recording: of a run in `sim`; also as JSON.
-        time: the moment, in seconds of the lab's clock, as frames have it. None is the end.
+        recording: A recording of a run in `sim`, or its JSON.
+        time: The moment, in seconds of the lab's clock, as in the frames. None means the end.
 
     Raises:
-        ValueError: the recording cannot come alive. The message says why.
+        ValueError: The recording cannot be resumed. The message says why.
     """
     if not isinstance(recording, Recording):
         recording = Recording.from_json(recording)
@@ -67,17 +66,17 @@ def take_over(recording: Recording | str | bytes, time: float | None = None) -> 
 def revive(
     kind: str, scenario: str, time: float | None = None, seen: Recording | None = None
 ) -> View:
-    """The same from the parts of a recording.
+    """Return a live view from a recording's kind and scenario.
 
     Args:
-        kind: of the recording.
-        scenario: its `meta["scenario"]`.
-        time: see `take_over`.
-        seen: the recording, whose frames the view begins with. Without it the view takes frames
-            of its own on the way, which takes longer.
+        kind: The kind of the recording.
+        scenario: The recording's `meta["scenario"]`.
+        time: See `resume_recording`.
+        seen: The recording whose frames the view starts with. Without it, the view samples its own
+            frames during the replay, which is slower.
 
     Raises:
-        ValueError: there is no live view of this kind, or this is no scenario.
+        ValueError: This kind has no live view, or the scenario is invalid.
     """
     if kind in SCRIPTED:
         told = script.read(scenario)

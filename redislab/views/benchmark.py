@@ -1,11 +1,11 @@
-"""The benchmark dashboard: runs as they happen, side by side, and their recording afterwards.
+"""The benchmark dashboard: live runs side by side, and their recording.
 
-`RunsRecorder` turns the windows of `redislab.benchmark` into frames; it needs no notebook, and
-`runs_recording` makes a replay of results that are already there.  `BenchmarkDashboard` adds the
-controls: which test, how many clients, what payload, how deep a pipeline, start and stop.
+`RunsRecorder` turns the windows of `redislab.benchmark` into frames and needs no notebook.
+`runs_recording` builds a replay from existing results. `BenchmarkDashboard` adds the controls:
+test, number of clients, payload size, pipeline depth, start and stop.
 
-Latencies are in milliseconds.  The histogram that a page draws has ten buckets to a power of ten,
-coarser than the one that it is made from, which no screen could show.
+Latencies are in milliseconds. The histogram on a page has ten buckets per power of ten, because the
+source histogram is too fine for a screen.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ WIDE = "min(100%, 26rem)"
 
 
 def label_of(settings: Settings) -> str:
-    """A run in a few words: what it sends, from how many clients, how deep."""
+    """Return a short label for a run: workload, clients, pipeline depth and offered rate."""
     clients = "client" if settings.clients == 1 else "clients"
     parts = [settings.workload.title, f"{settings.clients} {clients}"]
     if settings.pipeline > 1:
@@ -53,9 +53,9 @@ def label_of(settings: Settings) -> str:
 
 
 def coarse_buckets(histogram: Histogram) -> list[tuple[int, int]]:
-    """The histogram in buckets of a tenth of a power of ten: (number, count), ascending.
+    """Return the histogram as ascending (bucket, count) pairs, with ten buckets per decade.
 
-    Bucket b holds the latencies from 10 ** (b / 10) microseconds on.
+    Bucket b holds the latencies starting at 10 ** (b / 10) microseconds.
     """
     buckets: dict[int, int] = {}
     for value_us, count in histogram.counts:
@@ -81,9 +81,9 @@ class _RunSoFar:
 
 @dataclass(frozen=True)
 class RunTotal:
-    """What a run came to.
+    """The summary of one benchmark run.
 
-    `throughput` is in requests a second, latencies are in milliseconds.
+    `throughput` is in requests per second, and latencies are in milliseconds.
     """
 
     label: str
@@ -93,11 +93,11 @@ class RunTotal:
 
 
 class RunsRecorder:
-    """Records runs one after the other; every window becomes a frame."""
+    """Records consecutive benchmark runs, with one frame per window."""
 
     def __init__(self, title: str = TITLE) -> None:
         self._runs: list[_RunSoFar] = []
-        self._begun_at = 0.0  # where the current run begins on the recording's time
+        self._begun_at = 0.0  # start of the current run on the recording's time axis
         self.recorder = Recorder(
             "benchmark",
             title,
@@ -108,7 +108,7 @@ class RunsRecorder:
 
     @property
     def totals(self) -> tuple[RunTotal, ...]:
-        """What each run came to, in order."""
+        """The summary of each run, in order."""
         return tuple(
             RunTotal(
                 run.label,
@@ -120,7 +120,7 @@ class RunsRecorder:
         )
 
     def begin(self, label: str) -> None:
-        """The windows from now on belong to a new run."""
+        """Start a new run; later windows belong to it."""
         if self._runs:
             self._begun_at = round(self._begun_at + self._runs[-1].seconds, 6)
         self._runs.append(_RunSoFar(label))
@@ -161,7 +161,7 @@ class RunsRecorder:
 def runs_recording(
     results: Mapping[str, Result] | Iterable[Result], *, title: str = TITLE
 ) -> Recording:
-    """A replay of runs that are over, by label or labeled by their settings."""
+    """Return a replay of finished runs, labeled by their keys or by their settings."""
     if isinstance(results, Mapping):
         pairs = list(results.items())
     else:
@@ -175,9 +175,9 @@ def runs_recording(
 
 
 def write_what_is_read(client: Any, test: str, payload: int) -> None:
-    """Store values of `payload` bytes where redis-benchmark's reading tests look for them.
+    """Store values of `payload` bytes under the keys that redis-benchmark's read tests use.
 
-    redis-benchmark itself does no such thing: its GET reads what happens to be there.
+    redis-benchmark itself does not do this: its GET reads whatever happens to be there.
     """
     if test == "GET":
         client.set("key:__rand_int__", b"x" * payload)
@@ -188,10 +188,10 @@ def write_what_is_read(client: Any, test: str, payload: int) -> None:
 
 
 class Run(Protocol):
-    """A benchmark under way."""
+    """A running benchmark."""
 
     def stream(self) -> Iterator[Window]:
-        """Windows as they come in."""
+        """Yield windows as they are measured."""
         ...
 
     def stop(self) -> None:
@@ -200,7 +200,7 @@ class Run(Protocol):
 
 
 class _VirtualRun:
-    """A run in simulated time: over as soon as it is looked at."""
+    """A benchmark run in simulated time, which runs to completion inside `stream`."""
 
     def __init__(self, lab: Any, settings: Settings) -> None:
         self._lab = lab
@@ -212,16 +212,17 @@ class _VirtualRun:
         yield from windows
 
     def stop(self) -> None:
-        """Nothing to stop: nobody can ask before it is over."""
+        """Do nothing: the run always finishes before it can be stopped."""
 
 
 class BenchmarkDashboard(View):
-    """Start and stop runs and watch them, in a notebook.
+    """A notebook dashboard to start, stop and watch benchmark runs.
 
-    `start_run` begins a benchmark with these settings; `host` and `port` are the server's;
-    `prepare`, told which test comes with what payload, writes what it is going to read.  In the
-    background a thread follows the run, so that the buttons keep working; without (a simulated
-    world, whose time passes only while something runs) a run is over when `start` returns.
+    `start_run` starts a benchmark with the given settings, and `host` and `port` are the server's
+    address. `prepare` receives the test name and payload size and writes the data that the test
+    will read. With `background`, a thread follows the run so that the buttons keep working. Without
+    it (in a simulation, where time passes only while something runs), the run is over when `start`
+    returns.
     """
 
     def __init__(
@@ -247,7 +248,7 @@ class BenchmarkDashboard(View):
 
     @classmethod
     def of(cls, lab: Any, *, seconds: float = 5.0) -> BenchmarkDashboard:
-        """A dashboard for the node of a lab; in `sim` runs take no time but the lab's own."""
+        """Return a dashboard for a lab's node; in `sim`, runs take only simulated time."""
 
         def start_run(settings: Settings) -> Run:
             if lab.world == "sim":
@@ -272,7 +273,7 @@ class BenchmarkDashboard(View):
     def start(
         self, test: str = "SET", *, clients: int = 50, payload: int = 3, pipeline: int = 1
     ) -> None:
-        """Begin a run; `payload` in bytes.  Raises ValueError while another one goes on."""
+        """Start a run with `payload` in bytes; raise ValueError if a run is in progress."""
         if self._thread is not None and self._thread.is_alive():
             raise refusal(ValueError("a run is under way: stop it first"))
         settings = settings_for(
@@ -295,22 +296,22 @@ class BenchmarkDashboard(View):
             self._follow()
 
     def stop(self) -> None:
-        """End the run that goes on, if one does."""
+        """Stop the current run, if any."""
         if self._run is not None:
             self._run.stop()
 
     def close(self) -> None:
-        """End the run that goes on, and follow the notebook no more."""
+        """Stop the current run and stop updating the notebook."""
         self.stop()
         super().close()
 
     def wait(self) -> None:
-        """Return when the run is over."""
+        """Block until the run is over."""
         if self._thread is not None:
             self._thread.join()
 
     def rows(self) -> list[list[Control]]:
-        """Test, clients, payload, pipeline; start, stop, and how far the run has come."""
+        """Return controls for test, clients, payload, pipeline, start, stop and progress."""
         stop = self.button("Stop", self.stop)
         stop.label = "Stop the load"  # on a page, a cell's own button says "Stop"
         return [

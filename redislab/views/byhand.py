@@ -1,13 +1,13 @@
-"""The view of a failover by hand: servers, a client that knows one address, and a running clock.
+"""The manual failover view: servers, a client with a fixed address, and a running clock.
 
-`HandWatch` is the logic: it makes an incident (one replica falls behind, then the master dies under
-a client that writes), does what a person does about it, one step after the other, and counts in the
-end what it has cost. What is told of a server without asking is what any monitoring tells: that it
-is up, and its role. Offsets and links are those of the last time that somebody looked.
+`ManualFailoverWatch` is the logic. It stages an incident (one replica falls behind, then the master
+dies while a client writes), performs the operator's steps one at a time, and finally counts the
+cost. Like any monitoring, it always shows whether a server is up and its role. Offsets and link
+states are those of the operator's last `look`.
 
-`HandView` puts it into a notebook, with a button for each step. In `live` and `redis` the clock is
-the reader's own. In `sim`, where time stands still between cells, as much of it passes as the
-reader took before pressing the next button.
+`ManualFailoverView` shows it in a notebook, with a button for each step. In `live` and `redis` the
+clock is real time. In `sim`, where time is frozen between cells, the clock advances by as long as
+the reader took to press the next button.
 """
 
 from __future__ import annotations
@@ -47,29 +47,29 @@ from redislab.views.tables import Table
 from redislab.worlds.base import Event
 
 FRAMES_MAX = 240
-QUIET_SECONDS = 0.7  # of an incident, before anything goes wrong
-FIRST_SECONDS = 0.2  # after a fault or a step, in which the first writes tell what came of it
+QUIET_SECONDS = 0.7  # at the start of an incident, before any fault
+FIRST_SECONDS = 0.2  # after a fault or a step, so that the first writes show its effect
 BEHIND_SECONDS = (0.5, 3.0)  # how long a replica is cut off before the master dies
-THINK_SECONDS_MAX = 120.0  # in `sim`, what a reader is charged at most for one step
+THINK_SECONDS_MAX = 120.0  # in `sim`, the most time that a reader is charged for one step
 
-# What the lab's own events tell already.
+# Steps that the lab already logs as events.
 _TOLD_BY_THE_LAB = frozenset({"kill", "restart"})
 
 
 @dataclass(slots=True)
 class Incident:
-    """A master that dies, and what is done about it.
+    """One failure of the master and the operator's response.
 
     Attributes:
-        number: counted from 1.
-        began: when the client began to write, in seconds of the lab's clock.
-        master: the server that dies.
-        writer: the client.
-        fault: when the master died; None before.
-        steps: what was done since.
-        lost: of the lost writes, when that was found out and why, by key.
-        run: how it went; None until that was counted.
-        ended: when that was.
+        number: The incident's number, starting at 1.
+        began: When the client began to write, in seconds of the lab's clock.
+        master: The server that dies.
+        writer: The client.
+        fault: When the master died; None before that.
+        steps: The operator's steps so far.
+        lost: The detection time and reason of each lost write, by key.
+        run: The result; None until the incident is finished.
+        ended: When the incident was finished.
     """
 
     number: int
@@ -83,22 +83,22 @@ class Incident:
     ended: float = 0.0
 
     def seen(self) -> list[Stretch]:
-        """What became of the client's writes so far."""
+        """Return the outcomes of the client's writes so far."""
         return stretches(self.writer.name, list(self.writer.writes), self.lost)
 
 
 class HandWatch(LabWatch):
-    """Makes incidents, and does by hand what is to be done about them.
+    """Stages master failures and performs the steps of a manual failover.
 
     Args:
-        lab: a master and its replicas. So that a server that comes back has its data, let it have
-            `appendonly yes`.
-        rate: writes a second of the client.
-        boot_seconds: how long the machine of the dead master takes until it can be started.
+        lab: A master and its replicas. Use `appendonly yes` so that a restarted server keeps its
+            data.
+        rate: The client's writes per second.
+        boot_seconds: How long the dead master's machine takes to boot before a restart is possible.
 
     Attributes:
-        recorder: of what is seen.
-        incidents: all there were.
+        recorder: The recorder of the view's frames.
+        incidents: All incidents so far.
     """
 
     lab: ReplicationLab
@@ -110,7 +110,7 @@ class HandWatch(LabWatch):
         self.rate = rate
         self.boot_seconds = boot_seconds
         self.incidents: list[Incident] = []
-        self._done: list[Stretch] = []  # of incidents that are over
+        self._done: list[Stretch] = []  # of finished incidents
         self.script = Script(lambda: self.lab.now, {"rate": rate, "boot_seconds": boot_seconds})
         began = lab.now
         self._looked: dict[str, dict[str, Json]] = {}
@@ -126,16 +126,16 @@ class HandWatch(LabWatch):
 
     @property
     def incident(self) -> Incident | None:
-        """The one that is under way, or the last one."""
+        """The current incident, or the last one."""
         return self.incidents[-1] if self.incidents else None
 
     @property
     def runs(self) -> list[Run]:
-        """How those went that are over."""
+        """The results of the finished incidents."""
         return [each.run for each in self.incidents if each.run is not None]
 
     def scoreboard(self) -> Table:
-        """All runs, one row each."""
+        """Return a table with one row per finished incident."""
         rows = tuple(
             (number, run.heir, round(run.downtime, 1), run.failed, len(run.lost))
             for number, run in enumerate(self.runs, 1)
@@ -143,19 +143,19 @@ class HandWatch(LabWatch):
         head = ("run", "promoted", "downtime (s)", "failed", "lost")
         return Table(head, rows, caption="Your runs")
 
-    # -- what goes wrong -----------------------------------------------------------------------
+    # -- faults --------------------------------------------------------------------------------
 
     @scripted
     def begin(self, behind: Named | None = None, behind_seconds: float | None = None) -> Incident:
-        """Bring the servers in step, let a client write, cut one replica off, kill the master.
+        """Start an incident: sync the servers, start a client, cut off a replica, kill the master.
 
         Args:
-            behind: the replica that falls behind; None leaves it to chance.
-            behind_seconds: for how long nothing gets from the master to it; None likewise.
+            behind: The replica that falls behind; None picks one at random.
+            behind_seconds: How long it is cut off from the master; None picks a random duration.
 
         Raises:
-            RuntimeError: the last incident is not over.
-            TimeoutError: the servers did not come in step.
+            RuntimeError: The previous incident is not finished.
+            TimeoutError: The servers did not get in sync.
         """
         if self.incident is not None and self.incident.run is None:
             raise refusal(RuntimeError("the last incident is not over: count the losses first"))
@@ -181,14 +181,14 @@ class HandWatch(LabWatch):
         return incident
 
     def _in_step(self) -> str:
-        """Repair everything, let all follow one master, and say which."""
+        """Repair all faults, make all servers follow one master, and return its name."""
         self.lab.heal()
         for handle in self.lab.nodes.values():
             if self.lab.snapshot().node(handle).state != "running":
                 self._start(handle)
         previous = self.incident
         master = self.lab.master.name if previous is None else previous.writer.address
-        # It may be a replica: of one that was started again as what it was before.
+        # It may be a replica of a server that was restarted in its earlier role.
         if self.lab.snapshot().node(master).role != "master":
             self._insist(master, partial(self.lab.promote, master))
         for name in self.lab.nodes:
@@ -198,12 +198,12 @@ class HandWatch(LabWatch):
         return master
 
     def _start(self, node: Named) -> None:
-        """Start a server, and wait until it has loaded its data: until then it refuses commands."""
+        """Start a server and wait until it has loaded its data; until then it refuses commands."""
         self.lab.restart(node)
         self._load(node)
 
     def _insist(self, node: Named, command: Callable[[], object]) -> None:
-        """Give a server a command, and again if it refuses: it loads what its master has sent."""
+        """Run a command, and retry it for as long as the server replies LOADING."""
         while True:
             try:
                 command()
@@ -223,32 +223,32 @@ class HandWatch(LabWatch):
         return followers.get(name, "")
 
     def go_on_to(self, moment: float) -> None:
-        """Let time pass up to a moment of the lab's clock."""
+        """Advance the lab's clock to a given time."""
         if moment > self.lab.now:
             self.let_pass(moment - self.lab.now)
 
-    # -- what is done about it -----------------------------------------------------------------
+    # -- the operator's steps ------------------------------------------------------------------
 
     @scripted
     def think(self, seconds: float) -> None:
-        """Let time pass, as it does while a person reads and types."""
+        """Advance time, to model an operator who reads and types."""
         self.let_pass(seconds)
 
     @scripted
     def look(self) -> dict[str, dict[str, Json]]:
-        """INFO replication of every server: what they say of their offsets and links."""
+        """Return every server's offset and link state, from INFO replication."""
         self._step("look", "", self._look)
         return dict(self._looked)
 
     @scripted
     def promote(self, node: Named) -> None:
-        """REPLICAOF NO ONE."""
+        """Promote a server with REPLICAOF NO ONE."""
         command = partial(self.lab.promote, node)
         self._step("promote", node, lambda: self._insist(node, command))
 
     @scripted
     def follow(self, node: Named, master: Named) -> None:
-        """REPLICAOF: the server follows that one."""
+        """Make a server a replica of `master` with REPLICAOF."""
         command = partial(self.lab.follow, node, master)
         self._step("follow", node, lambda: self._insist(node, command), str(master))
 
@@ -260,10 +260,10 @@ class HandWatch(LabWatch):
 
     @scripted
     def restart(self, node: Named) -> None:
-        """Start a dead server again, if its machine is there, and repair its cables.
+        """Restart a dead server once its machine has booted, and heal the network.
 
         Raises:
-            RuntimeError: the machine is not there yet.
+            RuntimeError: The machine is still booting.
         """
         incident = self._under_way()
         left = (incident.fault or 0.0) + self.boot_seconds - self.lab.now
@@ -278,11 +278,11 @@ class HandWatch(LabWatch):
 
     @scripted
     def finish(self) -> Run:
-        """End the incident, and count what it has cost.
+        """End the incident and return its downtime, failed writes and lost writes.
 
         Raises:
-            RuntimeError: no incident is under way.
-            redis.RedisError: the server at the client's address does not answer.
+            RuntimeError: No incident is in progress.
+            redis.RedisError: The server at the client's address does not answer.
         """
         incident = self._under_way()
         fault = incident.began if incident.fault is None else incident.fault
@@ -305,14 +305,14 @@ class HandWatch(LabWatch):
         return self.incident
 
     def _step(self, what: str, node: Named, action: Callable[[], object], detail: str = "") -> None:
-        """Do something by hand, and note it when it was done."""
+        """Perform an operator's step and record when it finished."""
         incident = self._under_way()
         self.sample()
         action()
         incident.steps.append(Step(self.lab.now, what, str(node), detail))
         self.sample()
 
-    # -- what is seen --------------------------------------------------------------------------
+    # -- recording -----------------------------------------------------------------------------
 
     def sample(self) -> None:
         """Record a frame now."""
@@ -327,7 +327,7 @@ class HandWatch(LabWatch):
             self.recorder.take_events(self._events())
             state: dict[str, Json] = {"nodes": self._nodes(snapshot), **self._client(snapshot.time)}
             last = self.recorder.last
-            # Between two incidents nothing happens, however long that is.
+            # Record no unchanged frames between incidents, however long the pause is.
             if last is None or last.state != state or not over:
                 self.recorder.add(Frame(snapshot.time, state))
 
@@ -359,7 +359,7 @@ class HandWatch(LabWatch):
             "began": round(incident.began, TIME_DIGITS),
             "fault": None if incident.fault is None else round(incident.fault, TIME_DIGITS),
             "silent": None if silent is None else round(silent, TIME_DIGITS),
-            # A write every 40 ms leaves a silence of 40 ms; that is none.
+            # The normal gap between writes (40 ms at 25 per second) is not downtime.
             "downtime": round(end - begin, 3) if end - begin > 2 / self.rate else 0.0,
             "acknowledged": acknowledged - lost,
             "failed": failures_of(writes).total(),
@@ -368,7 +368,7 @@ class HandWatch(LabWatch):
         }
 
     def _events(self) -> list[Event]:
-        """What happened since the first incident began: what the lab tells, and the steps."""
+        """Return the lab's events and the operator's steps since the first incident began."""
         begun = self.incidents[0].began if self.incidents else self.lab.now
         told = [event for event in self.lab.events if event.time >= begun]
         done = [
@@ -409,11 +409,11 @@ def _run_row(incident: Incident) -> dict[str, Json]:
 
 
 class HandView(LabView):
-    """Servers, a client and a clock, with a button for each step of a failover.
+    """A view of servers, a client and a clock, with a button for each failover step.
 
     Args:
-        watch: what it shows.
-        clock: tells the reader's own time in seconds; in `sim` it is what a step is charged by.
+        watch: The watch to display.
+        clock: Returns the reader's real time in seconds; in `sim` each step is charged by it.
     """
 
     watch: HandWatch
@@ -425,13 +425,13 @@ class HandView(LabView):
 
     @classmethod
     def played(cls, told: Mapping[str, Any], time: float) -> HandView:
-        """The view that a script makes, up to a moment of the lab's clock."""
+        """Return the view that results from replaying a script up to a time of the lab's clock."""
         watch = HandWatch(lab_of(told), **told["made"])
         do_again(watch, told, time)
         return cls(watch)
 
     def rows(self) -> list[list[Control]]:
-        """Controls for the incident, and for what is done about it."""
+        """Return the controls that start an incident and respond to it."""
         names = list(self.watch.lab.nodes)
         return [
             [
@@ -453,21 +453,21 @@ class HandView(LabView):
 
     @property
     def server(self) -> str:
-        """The server that the buttons are for."""
+        """The selected server, which the buttons act on."""
         return str(self.panel["server"].value)
 
     @property
     def master(self) -> str:
-        """The server that it is to follow."""
+        """The server selected as the new master of `server`."""
         return str(self.panel["its master"].value)
 
     def receive(self, message: dict[str, Any]) -> None:
-        """The reader pressed a server in the drawing: the buttons are for it now."""
+        """Select the server that the reader clicked in the drawing."""
         if message.get("target") in self.panel["server"].values:
             self.panel["server"].value = message["target"]
 
     def _step(self, label: str, action: Callable[[], object], hint: str) -> Control:
-        """A button for something that takes the reader's time."""
+        """Return a button whose action is charged the reader's thinking time."""
         return self.button(label, lambda: self._in_time(action), hint)
 
     def _promote(self) -> None:
@@ -487,9 +487,10 @@ class HandView(LabView):
         self._pressed = self._clock()
 
     def _in_time(self, action: Callable[[], object]) -> None:
-        """Do something after as much time as the reader took for it.
+        """Run an action after advancing the clock by the time the reader took.
 
-        In `sim` a moment passes after it, on account, so that what came of it is seen.
+        In `sim`, `FIRST_SECONDS` pass afterward so that the effect is visible. They are deducted
+        from the next step.
         """
         took = self._clock() - self._pressed - FIRST_SECONDS
         in_sim = self.watch.lab.world == "sim"

@@ -1,8 +1,8 @@
-"""The channel between a view and whoever shows it: frames go out, commands come in.
+"""The message channel between a view and its front end: frames go out, commands come in.
 
-A view keeps its state itself and knows nothing of what draws it. A channel carries everything as
-plain data that `json.dumps` takes. The notebook's is in `widget.py`; the worker of a page makes its
-own:
+A view holds its own state and knows nothing about what draws it. A channel carries everything as
+plain data that `json.dumps` accepts. The notebook's channel is in `widget.py`; a page's worker
+creates its own:
 
 ```python
 view = lab.view()
@@ -11,42 +11,42 @@ send_to_page(json.dumps(channel.opening()))
 channel.take(json.loads(text_from_page))
 ```
 
-`opening()` is {"type": "open", "recording": ..., "controls": ...}: all that there is so far. The
-recording is as `Recording.to_plain` has it, the controls are as `Panel.to_plain` has them.
+`opening()` returns {"type": "open", "recording": ..., "controls": ...}, the full state so far. The
+recording has the format of `Recording.to_plain`, and the controls that of `Panel.to_plain`.
 
-Out, as they happen:
+Outgoing messages:
 
-| type | and | when |
+| type | fields | sent when |
 | --- | --- | --- |
-| "grow" | "frames", "events", "meta" | the run has gone on |
-| "all" | "recording" | it is another run, or somebody said hello |
-| "clock" | "turn" | whether time runs: the number of the step to ask for next, or null |
-| "control" | "control", "label", "value", "options" | a control has changed, in what is there |
-| "complaint" | "label", "text" | what went wrong with which control; empty when all is well |
-| "tell" | "text" | something to say under the drawing |
-| "scenario" | "scenario", "code" | the run so far, for a reader who takes it along |
+| "grow" | "frames", "events", "meta" | the run has advanced |
+| "all" | "recording" | the run was replaced, or a front end sent "hello" |
+| "clock" | "turn" | time starts, steps or stops: the next step number to request, or null |
+| "control" | "control", "label", "value", "options" | a control changed; has the changed fields |
+| "complaint" | "label", "text" | a control failed; empty when the error is cleared |
+| "tell" | "text" | there is a message to show under the drawing |
+| "scenario" | "scenario", "code" | the reader exports the run so far |
 
-In:
+Incoming commands:
 
-| type | and | what for |
+| type | fields | meaning |
 | --- | --- | --- |
-| "hello" | | a drawing has opened: it is sent "all" and "clock" |
-| "press" | "control" | a reader has pressed a button, by its name |
-| "set" | "control", "value" | a reader has set a field |
-| "step" | "turn" | let time pass for a tenth of a second, where "clock" has said that it runs |
-| "pick" | "target" | a node or a link was pressed: the controls are for it now |
-| "fork" | "time" | go on from this moment, with a new lab that has the same past |
+| "hello" | | a front end has opened; it is sent "all" and "clock" |
+| "press" | "control" | the reader pressed the button with this name |
+| "set" | "control", "value" | the reader set a field |
+| "step" | "turn" | advance by a tenth of a second, if "clock" said that time is running |
+| "pick" | "target" | the reader clicked a node or a link, which selects it in the controls |
+| "fork" | "time" | continue from this moment, in a new lab with the same history |
 | "load" | "text" | show a scenario instead |
 | "scenario" | | send the run so far |
 
-Some drawings send more, which only their view knows. `redislab-view.js` does all of this but for
-the controls: its `render({model, el})` wants a model with `get("recording")` (the one of `opening`,
-as JSON text), `get("modules")` ({} where files are served), `get("live")` (true), `send(command)`,
-and `on` and `off` for "msg:custom" with a listener of messages.
+Some drawings send further commands that only their view understands. `redislab-view.js` implements
+all of this except the controls. Its `render({model, el})` needs a model with `get("recording")`
+(the recording of `opening`, as JSON text), `get("modules")` ({} where files are served),
+`get("live")` (true), `send(command)`, and `on` and `off` for "msg:custom" with a message listener.
 
-A "grow" has only what is new. A frame has "state" with what differs from the frame before it, and
-"whole" where it does not build on that. "events" is {"keep": how many of those so far still hold,
-"add": [...]}, and "meta" has what has changed. `grow` in `redislab-view.js` puts it together.
+A "grow" message is a delta. A frame's "state" has only what differs from the previous frame, unless
+"whole" is set. "events" is {"keep": the number of earlier events that are still valid, "add":
+[...]}, and "meta" has the changed entries. `grow` in `redislab-view.js` applies the delta.
 """
 
 from __future__ import annotations
@@ -65,12 +65,12 @@ Message: TypeAlias = "dict[str, Json]"
 
 
 class Channel:
-    """One end of a view's conversation with what shows it.
+    """The view's end of the connection to a front end.
 
     Args:
-        view: what is shown.
-        post: takes each message, as plain data.
-        controls: whether changes of controls are sent. The notebook has its own way for them.
+        view: The view to show.
+        post: Called with each outgoing message, as plain data.
+        controls: Whether to send changes of controls. A notebook syncs them through ipywidgets.
     """
 
     def __init__(
@@ -78,9 +78,9 @@ class Channel:
     ) -> None:
         self._view = view
         self._post = post
-        self._lock = RLock()  # in real time, a thread takes frames
+        self._lock = RLock()  # in real time, a thread samples frames
         self._panel = view.panel if controls else None
-        # What the other side has.
+        # The state that the front end already has.
         self._state: Mapping[str, Json] | None = None
         self._events: tuple[Event, ...] = ()
         self._meta: Mapping[str, Json] = {}
@@ -89,13 +89,13 @@ class Channel:
             self._panel.listen(post)
 
     def close(self) -> None:
-        """Send nothing any more."""
+        """Stop sending messages."""
         self._view.channels.remove(self)
         if self._panel is not None:
             self._panel.forget(self._post)
 
     def opening(self) -> Message:
-        """All that there is to show so far."""
+        """Return the initial message, with the full state so far."""
         with self._lock:
             message: Message = {"type": "open", "recording": self._recording()}
             if self._panel is not None:
@@ -103,9 +103,9 @@ class Channel:
             return message
 
     def take(self, command: Mapping[str, Any]) -> None:
-        """Do what the other side asks for.
+        """Handle a command from the front end.
 
-        What goes wrong is told there. A command that makes no sense raises ValueError.
+        Failed actions are reported to the front end. An invalid command raises ValueError.
         """
         if command.get("type") == "hello":
             self.replace()
@@ -116,16 +116,16 @@ class Channel:
             self._view.take(command)
 
     def send(self, message: Message) -> None:
-        """Send a message as it is."""
+        """Send a message unchanged."""
         self._post(message)
 
     def replace(self) -> None:
-        """Send the whole recording: it is another one, or somebody has none yet."""
+        """Send the whole recording, because it was replaced or a front end has just opened."""
         with self._lock:
             self._post({"type": "all", "recording": self._recording()})
 
     def grow(self, *frames: Frame) -> None:
-        """Send new frames, and what else is new in the recording."""
+        """Send new frames, and any changes to the recording's events and metadata."""
         with self._lock:
             recorder = self._view.recorder
             message: Message = {"type": "grow", "frames": [self._new_in(each) for each in frames]}
@@ -156,12 +156,12 @@ class Channel:
 
 
 def _changed(before: Mapping[str, Json], now: Mapping[str, Json]) -> Message:
-    """What is not as before."""
+    """Return the entries of `now` that are new or differ from `before`."""
     return {name: each for name, each in now.items() if name not in before or before[name] != each}
 
 
 def _common(before: tuple[Event, ...], now: tuple[Event, ...]) -> int:
-    """How many events at the beginning are the same."""
+    """Return the number of leading events that are equal in both tuples."""
     if now[: len(before)] == before:
         return len(before)
     pairs = enumerate(zip(before, now, strict=False))

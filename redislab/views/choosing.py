@@ -1,7 +1,7 @@
-"""The view of a choice: needs as sliders, and a column for each mode.
+"""The view for choosing a deployment mode: a slider per need and a column per mode.
 
-The page does the planning: it has the rules as data, so it works without Python as well. A notebook
-is told what its reader has chosen, and goes on with `view.choice`.
+The page computes the plans itself from the rules as data, so it also works without Python. In a
+notebook, the reader's values are sent back and the result is available as `view.choice`.
 """
 
 from __future__ import annotations
@@ -17,20 +17,20 @@ from redislab.views.recording import Json, Recorder, Recording
 
 
 class ChoosingView(View):
-    """Sliders for what a reader needs, and what that makes of each mode.
+    """Sliders for the reader's needs, and the resulting plan for each deployment mode.
 
     Args:
-        needs: where the sliders begin, by the names in `redislab/choosing/rules.toml`.
-        rules: the rules to plan by.
-        title: the title, also for a screen reader.
-        more: the same as `needs`.
+        needs: The initial slider values, by the names in `redislab/choosing/rules.toml`.
+        rules: The planning rules.
+        title: The title, also used by screen readers.
+        more: Further needs, as keyword arguments.
 
     Attributes:
-        choice: the plans for the needs as they are now.
+        choice: The plans for the current needs.
 
     Raises:
-        TypeError: there is no such need, or its value is no number.
-        ValueError: a value is negative, or zero where that makes no sense.
+        TypeError: A need is unknown, or its value is not a number.
+        ValueError: A value is negative, or zero where zero is not allowed.
     """
 
     def __init__(
@@ -49,20 +49,20 @@ class ChoosingView(View):
 
     @property
     def needs(self) -> dict[str, float]:
-        """What the sliders say, by name."""
+        """The slider values, by name."""
         return self.choice.needs
 
     def receive(self, message: dict[str, Any]) -> None:
-        """Take the reader's needs from the sliders."""
+        """Update the plans from the slider values in a message."""
         self.choice = choose(message["needs"], rules=self.choice.rules)
         self.recorder.set_meta(needs=dict(self.choice.needs), **self._told())
 
     def text(self) -> str:
-        """The plans as a table, for a terminal."""
+        """Return the plans as a text table, for a terminal."""
         return str(self.choice)
 
     def _told(self) -> dict[str, Json]:
-        """The plans in words, for a page without scripts."""
+        """Return the plans as table rows, for a page without scripts."""
         return {"table": [list(row) for row in self.choice.rows]}
 
 

@@ -1,10 +1,10 @@
-"""The view of a cluster: who serves which slots, who seems to be down, what a client believes.
+"""The Redis Cluster view: slot ownership, failure detection, and a client's slot map.
 
-`ClusterWatch` is the logic: it takes snapshots of a `ClusterLab`, turns them into frames of a
-recording, and does what the buttons do, all through the lab; so it works wherever the lab does and
-on real Redis. On top is the map of all 16,384 slots, under it the same map as the first client that
-writes has it: where the two part, the client is about to be told MOVED. Below are the masters, each
-with its replicas. `ClusterView` puts it into a notebook, with buttons.
+`ClusterWatch` is the logic. It turns snapshots of a `ClusterLab` into the frames of a recording and
+performs the buttons' actions, all through the lab, so it works in every world, including real
+Redis. The top of the drawing is the map of all 16,384 slots, with the first writing client's slot
+map under it: where the two differ, the client is about to get a MOVED redirect. Below are the
+masters, each with its replicas. `ClusterView` shows it in a notebook, with buttons.
 """
 
 from __future__ import annotations
@@ -25,26 +25,26 @@ from redislab.views.recording import Frame, Json, Recorder, Recording
 from redislab.views.writers import WriterView, WriterWatch
 
 FRAMES_MAX = 240
-SLOTS_AT_ONCE = 1000  # that the button moves, as the classic exercise does
+SLOTS_AT_ONCE = 1000  # moved by the button, as in the classic exercise
 
 
 @dataclass(frozen=True)
 class ClusterNodeState:
-    """One node in one frame.
+    """The state of one cluster node in one frame.
 
     Attributes:
-        name: its name in the lab.
-        state: what the lab did to it: "running", "paused", "killed" ..., or "silent". An attached
-            lab also has "not followed" and "not reached", for nodes that only their peers describe.
+        name: The node's name in the lab.
+        state: The process state: "running", "paused", "killed" ..., or "silent". An attached lab
+            also has "not followed" and "not reached", for nodes that only their peers describe.
         role: "master" or "replica".
-        master: whom it follows; "" for a master.
-        slots: how many it serves.
-        epoch: of its slots.
-        keys: that it has; None if it was not asked.
-        ok: whether it takes the cluster to be up.
-        suspected_by: who takes it to be down, and is alone with that (PFAIL).
-        failed_by: who takes it to have failed (FAIL).
-        on_their_way: how many slots are leaving it or coming to it.
+        master: The name of its master; "" for a master.
+        slots: The number of slots that it serves.
+        epoch: The config epoch of its slots.
+        keys: The number of keys; None if the node was not queried.
+        ok: Whether it considers the cluster up.
+        suspected_by: The nodes that flag it as possibly failing (PFAIL).
+        failed_by: The nodes that flag it as failed (FAIL).
+        on_their_way: The number of slots that it is migrating or importing.
     """
 
     name: str
@@ -63,7 +63,7 @@ class ClusterNodeState:
 def cluster_states(
     snapshot: ClusterSnapshot, before: Mapping[str, ClusterNodeState]
 ) -> tuple[ClusterNodeState, ...]:
-    """The nodes of a snapshot; `before` tells what those said last that do not answer now."""
+    """Return the node states of a snapshot; unresponsive nodes keep their state in `before`."""
     return tuple(_state(each, snapshot, before.get(each.node.name)) for each in snapshot.members)
 
 
@@ -98,16 +98,16 @@ def _state(
 
 
 class ClusterWatch(WriterWatch[ClusterLab]):
-    """Watches a lab and does what the buttons of its view say.
+    """Records frames of a cluster lab and performs the actions of its view's buttons.
 
     Args:
-        lab: which one.
+        lab: The lab to watch.
     """
 
     def __init__(self, lab: ClusterLab) -> None:
         super().__init__(lab)
         self._nodes: dict[str, ClusterNodeState] = {}
-        self._lost: int | None = None  # until somebody looks
+        self._lost: int | None = None  # None until `find_lost` is called
         self.recorder = Recorder(
             "cluster",
             "A cluster: who serves which slots",
@@ -135,13 +135,13 @@ class ClusterWatch(WriterWatch[ClusterLab]):
             self.add(self.recorder, Frame(snapshot.time, state))
 
     def remember(self, state: Mapping[str, Json]) -> None:
-        """Know again what nodes have said that do not answer now, from the last frame."""
+        """Restore the last known node states and the lost-write count from a frame."""
         told: Any = state
         self._nodes = {each["name"]: ClusterNodeState(**each) for each in told["nodes"]}
         self._lost = told["client"]["lost"] if told["client"] else None
 
     def _client(self) -> Json:
-        """What the first client that writes believes, and what became of all writes."""
+        """Return the first writer's slot map, and the write and redirect totals of all writers."""
         if not self.lab.writers:
             return None
         told = [writer.told for writer in self.lab.writers]
@@ -155,18 +155,18 @@ class ClusterWatch(WriterWatch[ClusterLab]):
         }
 
     def failover(self, replica: str) -> None:
-        """CLUSTER FAILOVER; raises what `ClusterLab.failover` raises."""
+        """Send CLUSTER FAILOVER to a replica; raise whatever `ClusterLab.failover` raises."""
         self.do(lambda: self.lab.failover(replica))
 
     def reshard(self, target: str, slots: int = SLOTS_AT_ONCE) -> None:
-        """Move slots of all other masters to a node; raises what `ClusterLab.reshard` raises."""
+        """Move slots from all other masters to a node; raise like `ClusterLab.reshard`."""
         self.do(lambda: self.lab.reshard(target, slots))
 
     def find_lost(self) -> list[Lost]:
-        """Which acknowledged writes the cluster does not have.
+        """Return the acknowledged writes that are missing from the cluster.
 
         Raises:
-            redis.RedisError: a slot is not served.
+            redis.RedisError: A slot is not served.
         """
         lost = [each for writer in self.lab.writers for each in writer.lost()]
         self._lost = len(lost)
@@ -179,13 +179,13 @@ def _rows(shares: Sequence[Share]) -> Json:
 
 
 class ClusterView(WriterView[ClusterLab]):
-    """The map of slots, and the nodes that serve them."""
+    """A view of the slot map and of the nodes that serve the slots."""
 
     watch: ClusterWatch
     watched_by = ClusterWatch
 
     def rows(self) -> list[list[Control]]:
-        """Controls for a node, for a link, for time, for slots and clients."""
+        """Return the controls for nodes, links, time, slots and clients."""
         return [
             self.node_row(),
             self.link_row(),

@@ -1,15 +1,15 @@
-"""The controls of a view as plain data: buttons, fields, and what went wrong with them.
+"""The controls of a view as plain data: buttons, fields, and their error line.
 
-A view says in `rows` which controls it has, and keeps what they are set to. Nothing here draws
-them. A notebook makes ipywidgets of them (`widget.py`), and a page gets them as JSON
-(`channel.py`). Both are told of each change, and both say what a reader did with `obey`:
+A view declares its controls in `rows` and holds their values. Nothing here draws them. A notebook
+turns them into ipywidgets (`widget.py`), and a page receives them as JSON (`channel.py`). Both are
+notified of each change, and both pass the reader's input to `Panel.handle_command`:
 
 ```json
 {"type": "press", "control": "kill -9"}
 {"type": "set", "control": "node", "value": "redis-2"}
 ```
 
-A control is known by the label that it began with, which no other control of its view has.
+A control is identified by its initial label, which is unique within its view.
 """
 
 from __future__ import annotations
@@ -29,23 +29,23 @@ _WITH_OPTIONS = frozenset({"choice", "slider", "toggle"})
 
 
 class Control:
-    """A button or a field.
+    """A button or an input field.
 
     Args:
-        kind: "button"; one of several values as a "choice" (a list to open), "slider" or "toggle"
-            (all of them side by side); "check" for yes or no; a "text"; a whole "number"; or
-            "progress", which only Python sets.
-        label: what stands on it or beside it.
-        do: what a button does when it is pressed, and what a field does when a reader has set it.
-        hint: says more when a reader points at it.
-        value: what a field is set to. Without one, a field with options has the first of them.
-        options: the values to choose from, or (label, value) for each.
-        least: the least that a number can be.
-        most: the most that a number or a progress can be.
-        width: in CSS; "" is as wide as usual.
+        kind: "button"; "choice" (a drop-down list), "slider" or "toggle" (all options side by side)
+            to select one of several values; "check" for a checkbox; "text"; "number" for an
+            integer; or "progress", which only Python sets.
+        label: The text on or beside the control.
+        do: Called when the reader presses the button or sets the field.
+        hint: The tooltip.
+        value: The initial value. A field with options defaults to the first option.
+        options: The values to choose from, or a (label, value) pair for each.
+        least: The minimum of a number.
+        most: The maximum of a number or a progress bar.
+        width: The CSS width; "" is the default width.
 
     Attributes:
-        name: by which its panel knows it: the label that it began with.
+        name: The control's key in its panel, which is its initial label.
     """
 
     def __init__(
@@ -77,7 +77,7 @@ class Control:
 
     @property
     def label(self) -> str:
-        """What stands on it or beside it."""
+        """The text on or beside the control."""
         return self._label
 
     @label.setter
@@ -88,7 +88,7 @@ class Control:
 
     @property
     def value(self) -> Any:
-        """What it is set to."""
+        """The current value."""
         return self._value
 
     @value.setter
@@ -99,7 +99,7 @@ class Control:
 
     @property
     def options(self) -> tuple[Option, ...]:
-        """What there is to choose from, as (label, value)."""
+        """The options to choose from, as (label, value) pairs."""
         return self._options
 
     @property
@@ -108,7 +108,7 @@ class Control:
         return [value for _, value in self._options]
 
     def offer(self, options: Iterable[Value | Option]) -> None:
-        """Offer other values. The one that is chosen stays if it is among them."""
+        """Replace the options, keeping the selected value if it is still among them."""
         offered = _pairs(options)
         if offered == self._options:
             return
@@ -118,10 +118,10 @@ class Control:
         self._tell(options=[list(each) for each in offered], value=self._value)
 
     def accept(self, told: object) -> Value:
-        """A value that a reader has set, as this control has it.
+        """Validate a value from the reader and return it, clamped or converted as needed.
 
         Raises:
-            ValueError: it cannot be set to that.
+            ValueError: The control cannot take this value.
         """
         if self.kind in _WITH_OPTIONS:
             for _, value in self._options:
@@ -143,7 +143,7 @@ class Control:
         self._tell(value=self._value)
 
     def to_plain(self) -> dict[str, Json]:
-        """As JSON has it, without what is as usual."""
+        """Return the control as JSON data, omitting default values."""
         plain: dict[str, Json] = {"name": self.name, "kind": self.kind, "label": self._label}
         if self.kind != "button":
             plain["value"] = self._value
@@ -166,24 +166,24 @@ def _pairs(options: Iterable[Value | Option]) -> tuple[Option, ...]:
 
 
 def _is_whole(told: object) -> TypeGuard[int | float]:
-    """Whether it is a whole number; JavaScript knows no others than floats."""
+    """Return whether a value is a whole number, which JavaScript may send as a float."""
     if isinstance(told, bool):
         return False
     return isinstance(told, int) or (isinstance(told, float) and told.is_integer())
 
 
 class Panel:
-    """The controls of one view, in rows, and the line under them.
+    """The controls of one view, in rows, with the error line under them.
 
     Args:
-        rows: the controls.
+        rows: The controls.
 
     Attributes:
-        complaint: what went wrong last, as (the label of the control, what happened); two empty
-            texts when all is well.
+        last_error: The latest error, as (the control's label, the message); two empty strings if
+            there is none.
 
     Raises:
-        ValueError: two controls have one name.
+        ValueError: Two controls have the same name.
     """
 
     def __init__(self, rows: Sequence[Sequence[Control]]) -> None:
@@ -204,31 +204,31 @@ class Panel:
         return name in self._by_name
 
     def listen(self, listener: Listener) -> None:
-        """Call this with every change from now on.
+        """Register a listener for all future changes.
 
-        A change is {"type": "control", "control": its name, ...} with the fields of `to_plain`
-        that are new, or {"type": "complaint", "label": ..., "text": ...}.
+        A change is {"type": "control", "control": its name, ...} with the changed fields of
+        `to_plain`, or {"type": "complaint", "label": ..., "text": ...}.
         """
         self._listeners.append(listener)
 
     def forget(self, listener: Listener) -> None:
-        """Call it no more."""
+        """Unregister a listener."""
         self._listeners.remove(listener)
 
     def complain(self, label: str = "", text: str = "") -> None:
-        """Say what went wrong with which control; without words, all is well again."""
+        """Show an error for a control, or clear the error if called without arguments."""
         if (label, text) != self.complaint:
             self.complaint = (label, text)
             self._tell({"type": "complaint", "label": label, "text": text})
 
     def obey(self, command: Mapping[str, Any]) -> None:
-        """A reader has pressed a button or set a field.
+        """Handle a button press or a field change from the reader.
 
         Args:
-            command: {"type": "press", "control": name}, or "set" with a "value" as well.
+            command: {"type": "press", "control": name}, or type "set" with an additional "value".
 
         Raises:
-            ValueError: there is no such control, or it cannot be set to that.
+            ValueError: There is no such control, or it cannot take the value.
         """
         control = self._by_name.get(str(command.get("control")))
         if control is None:
@@ -248,7 +248,7 @@ class Panel:
             control.do()
 
     def to_plain(self) -> dict[str, Json]:
-        """As JSON: {"rows": [[control, ...], ...], "complaint": {"label": ..., "text": ...}}."""
+        """Return {"rows": [[control, ...], ...], "complaint": {"label": ..., "text": ...}}."""
         label, text = self.complaint
         return {
             "rows": [[each.to_plain() for each in row] for row in self.rows],

@@ -1,10 +1,10 @@
-"""How a view gets into a notebook, and how what it shows there stays true to the end.
+"""The `View` base class: display a view in a notebook and keep its saved output up to date.
 
-A view is displayed as one bundle: the live widget for whoever has a kernel, HTML that replays the
-recording for everyone else, a line of text for a terminal.  The HTML is made when the cell runs,
-but a lab goes on in later cells; so after each cell whose run changed the recording the bundle is
-sent again under its display id, and the notebook that is saved (by a reader, or by the run that
-makes the website) holds the whole run.
+A view is displayed as one MIME bundle: a live widget for readers with a kernel, HTML that replays
+the recording for everyone else, and a line of text for a terminal. The HTML is generated when the
+cell runs, but a lab keeps running in later cells. So after each cell that changed the recording,
+the bundle is sent again under its display id, and the saved notebook (saved by a reader or by the
+website build) holds the whole run.
 """
 
 from __future__ import annotations
@@ -36,15 +36,15 @@ _NO_BUTTONS = (
 
 
 class View:
-    """Something a cell shows: a recording that may still grow, and controls for its reader.
+    """A cell output that shows a growing recording and offers controls to the reader.
 
-    It keeps its state itself. What shows it is at the other end of a `Channel`. Subclasses give a
-    `recorder`, and `rows` where a reader may do something.
+    A view holds its own state, and its front ends connect through a `Channel`. Subclasses provide a
+    `recorder`, and override `rows` if they have controls.
 
     Attributes:
-        in_cells_only: whether what a reader asks for is done in the thread of the cells. A
-            simulation has no use for two threads.
-        channels: to everyone who looks.
+        cell_thread_only: Whether the reader's commands must run in the thread that runs the cells.
+            A simulation is single-threaded.
+        channels: The channels to all open front ends.
     """
 
     in_cells_only = False
@@ -57,13 +57,13 @@ class View:
         self._widget: Any = None
         self._display_id: str | None = None
         self._displayed_revision = -1
-        self._shell: Any = None  # the IPython whose cells are followed
+        self._shell: Any = None  # the IPython shell whose cell events are subscribed to
         self._home: tuple[int, asyncio.AbstractEventLoop] | None = None
         recorder.listen(self._send)
 
     @property
     def recording(self) -> Recording:
-        """What the view has recorded so far."""
+        """The recording so far."""
         return self.recorder.recording
 
     @property
@@ -71,33 +71,33 @@ class View:
         """The recording as an HTML fragment."""
         return recording_html(self.recording)
 
-    # -- what a reader can do --------------------------------------------------------------------
+    # -- controls --------------------------------------------------------------------------------
 
     def rows(self) -> Sequence[Sequence[Control]]:
-        """The controls, in rows. Most drawings need none."""
+        """Return the controls, in rows. Most views have none."""
         return ()
 
     @property
     def panel(self) -> Panel:
-        """The controls as plain data, with what they are set to."""
+        """The controls and their current values, as plain data."""
         if self._panel is None:
             self._panel = Panel(self.rows())
         return self._panel
 
     def button(self, label: str, action: Callable[[], object], hint: str = "") -> Control:
-        """A button that does something, and says under the rows what went wrong."""
+        """Return a button that runs an action and reports failures under the controls."""
         return Control("button", label, lambda: self.act(label, action), hint=hint)
 
     def act(self, label: str, action: Callable[[], object], *, clears: bool = True) -> bool:
-        """Do what a control says; what goes wrong is the lesson, so say it and go on.
+        """Run a control's action, and show any error to the reader instead of raising it.
 
         Args:
-            label: of the control.
-            action: what to do.
-            clears: whether what was said before is no longer of interest.
+            label: The control's label.
+            action: The function to call.
+            clears: Whether to clear the previous error first.
 
         Returns:
-            Whether it went well.
+            Whether the action succeeded.
         """
         if clears:
             self.panel.complain()  # first, because an action that succeeds may leave a remark
@@ -113,7 +113,7 @@ class View:
         """Prepare for a control's action, or raise a refusal if no control can work now."""
 
     def take(self, command: Mapping[str, Any]) -> None:
-        """Do what somebody who looks asks for; `channel.py` lists the commands."""
+        """Handle a command from a front end; `channel.py` lists the commands."""
         self.hand_over(lambda: self._obey(dict(command)))
 
     def _obey(self, command: dict[str, Any]) -> None:
@@ -126,7 +126,7 @@ class View:
 
     @property
     def widget(self) -> Any:
-        """The live widget (an ipywidgets widget), made when first asked for."""
+        """The live ipywidgets widget, created on first use."""
         if self._widget is None:
             import ipywidgets
 
@@ -139,7 +139,7 @@ class View:
         return self._widget
 
     def controls(self) -> list[Any]:
-        """The controls as ipywidgets: each row, and the line that says what went wrong."""
+        """Return the controls as ipywidgets: one per row, plus the error line."""
         if not self.panel.rows:
             return []
         from redislab.views.widget import fields
@@ -147,17 +147,17 @@ class View:
         return fields(self.panel, self.take)
 
     def hand_over(self, call: Callable[[], object]) -> None:
-        """Do what a reader asks for, in the thread in which that came, or in that of the cells."""
+        """Run a call in the current thread, or in the cell thread if the view requires that."""
         if self.in_cells_only:
             self.hand_home(call)
         else:
             call()
 
     def hand_home(self, call: Callable[[], object]) -> None:
-        """Do it in the thread of the cells, between two of them.
+        """Run a call in the thread that runs the cells, between two cells.
 
-        JupyterLab hands the messages of widgets to a thread of their own (a subshell), so that they
-        are heard while a cell runs.
+        JupyterLab delivers widget messages in a separate thread (a subshell), so that they are
+        handled even while a cell runs.
         """
         if self._home is None or self._home[0] == threading.get_ident():
             call()
@@ -165,27 +165,27 @@ class View:
             self._home[1].call_soon_threadsafe(call)
 
     def receive(self, message: dict[str, Any]) -> None:
-        """Take a message of the drawing.
+        """Handle a view-specific message from the drawing.
 
-        Raises ValueError: most views have nothing to be told.
+        The default raises ValueError, because most views expect no messages.
         """
         raise ValueError(f"a message that nobody expects: {message!r}")
 
     def greeting(self) -> dict[str, Any] | None:
-        """What a drawing that opens is told beside the recording; most views have nothing."""
+        """Return an extra message for a newly opened front end; most views have none."""
         return None
 
     def send(self, message: dict[str, Any]) -> None:
-        """Send a message to the drawings of everyone who looks."""
+        """Send a message to all open front ends."""
         for channel in list(self.channels):
             channel.send(message)
 
     def tell(self, text: str) -> None:
-        """Say something under the drawing of everyone who looks (an error; "" takes it away)."""
+        """Show a message, such as an error, under the drawing; "" clears it."""
         self.send({"type": "tell", "text": text})
 
     def show(self, recorder: Recorder) -> None:
-        """Show another recording from now on, which may grow as well."""
+        """Switch the view to another recorder."""
         self.recorder.forget(self._send)
         self.recorder = recorder
         recorder.listen(self._send)
@@ -194,7 +194,7 @@ class View:
             channel.replace()
 
     def text(self) -> str:
-        """One line for a terminal."""
+        """Return a one-line summary for a terminal."""
         recording = self.recording
         frames = "1 frame"
         if len(recording.frames) != 1:
@@ -205,9 +205,10 @@ class View:
         return f"<{type(self).__name__}: {self.text()}>"
 
     def bundle(self) -> dict[str, Any]:
-        """Every form of the view by MIME type.
+        """Return every representation of the view, keyed by MIME type.
 
-        Without the packages for widgets there is no live one, and the HTML says how to get it.
+        If the widget packages are missing, there is no live widget, and the HTML says how to
+        install them.
         """
         data: dict[str, Any] = {"text/plain": self.text(), "text/html": self.html}
         try:
@@ -218,7 +219,7 @@ class View:
         return {**live, **data}
 
     def publish(self) -> None:
-        """Send what is displayed again if the recording has changed since."""
+        """Update the displayed output if the recording has changed."""
         if self._display_id is None or self.recorder.revision == self._displayed_revision:
             return
         from IPython.core.getipython import get_ipython
@@ -232,7 +233,7 @@ class View:
         display(self.bundle(), raw=True, display_id=self._display_id, update=True)  # type: ignore[no-untyped-call]
 
     def _send(self, frame: Frame) -> None:
-        """Pass a new frame on to everyone who looks."""
+        """Forward a new frame to all open front ends."""
         for channel in list(self.channels):
             channel.grow(frame)
 
@@ -245,12 +246,12 @@ class View:
             self._shell = get_ipython()
             if self._shell is not None:
                 self._shell.events.register("post_run_cell", self._after_cell)
-                registry.register(self)  # another run of this cell closes this one
+                registry.register(self)  # running the cell again closes this view
         self._displayed_revision = self.recorder.revision
         display(self.bundle(), raw=True, display_id=self._display_id)  # type: ignore[no-untyped-call]
 
     def close(self) -> None:
-        """Follow the notebook's cells no more; what was recorded stays on show."""
+        """Stop updating the output after each cell; the recording stays displayed."""
         shell, self._shell = self._shell, None
         if shell is not None:
             shell.events.unregister("post_run_cell", self._after_cell)
@@ -264,7 +265,7 @@ class View:
 
 
 def _can_update(shell: Any) -> bool:
-    """Whether what a shell displays can be changed later; a terminal would print it again."""
+    """Return whether a shell can update displayed output; a terminal would print it again."""
     from IPython.core.displaypub import DisplayPublisher
 
     return shell is None or type(shell.display_pub).publish is not DisplayPublisher.publish

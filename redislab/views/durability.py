@@ -1,9 +1,8 @@
-"""The view of writes on their way to the disk, and of what is left when the plug is pulled.
+"""The durability view: how far writes have been persisted, and what survives a crash.
 
-A write is acknowledged when it is in the server's memory. It is safe from a crash of the process
-when it is in the operating system's page cache, and safe from a power failure when it is on the
-disk. The view shows how far the latest writes have got, by `redislab.labs.plug` in `sim`, where the
-disk can be looked into.
+A write is acknowledged when it is in the server's memory. It survives a process crash once it is in
+the operating system's page cache, and a power failure once it is on disk. The view shows how far
+the latest writes have got. It uses `redislab.labs.plug` in `sim`, where the disk can be inspected.
 """
 
 from __future__ import annotations
@@ -19,16 +18,16 @@ from redislab.views.recording import Frame, Json, Recorder, Recording
 
 
 class DurabilityView(View):
-    """One time that the plug is pulled, in `sim`: where the writes were, and what came back.
+    """A view of one simulated crash: where the writes were, and which were recovered.
 
     Args:
-        mode: how data are kept.
-        fault: what happens.
-        moment: when, in seconds.
-        options: further ones of `redislab.labs.plug.pull_the_plug`.
+        mode: The persistence mode.
+        fault: The kind of crash.
+        moment: The time of the crash, in seconds.
+        options: Further arguments for `redislab.labs.plug.pull_the_plug`.
 
     Attributes:
-        plug: how it went.
+        plug: The result of the crash.
     """
 
     def __init__(self, mode: Mode, fault: Fault, moment: float, **options: Any) -> None:

@@ -1,9 +1,9 @@
-"""A master that is killed and replaced, in a few seconds and few words: the book's first picture.
+"""The introductory failover demo: a master is killed and Sentinel replaces it.
 
-`record_failover` runs a small lab in the simulated world and records it. The picture shows three
-Sentinels, three servers and one client that writes. A reader who takes the lab over has a button
-that kills the master, and presses on any server to kill or to start it. Lesson 3.2 shows the same
-with everything that the programs tell (`SentinelView`).
+`record_failover` runs a small simulated lab and records it; this is the book's first picture. It
+shows three Sentinels, three servers and one writing client. A reader who resumes the lab gets a
+button that kills the master, and can click any server to kill or start it. Lesson 3.2 shows the
+same failover with all log events (`SentinelView`).
 """
 
 from __future__ import annotations
@@ -29,14 +29,14 @@ BEFORE_SECONDS, AFTER_SECONDS, STEP_SECONDS = 2.0, 6.5, 0.1
 TITLE = "Three servers, three Sentinels, and a client that writes"
 KILL = "kill the master"
 REPLICAS = 2
-# By how many servers are down.
+# Keyed by the number of servers that are down.
 _COPIES = {0: "two replicas copy every write", 1: "one replica copies every write"}
 
 
 def record_failover(seed: int = 7) -> Recording:
-    """Kill a master under a writing client, and record what its Sentinels do.
+    """Kill a master while a client writes, and record how its Sentinels respond.
 
-    A page opens it at the moment before. The same seed gives the same recording.
+    A page opens the recording just before the kill. The same seed gives the same recording.
     """
     patience = DOWN_AFTER_SECONDS * 1000
     with SentinelLab(seed=seed, replicas=REPLICAS, down_after_ms=patience) as lab:
@@ -51,7 +51,7 @@ def record_failover(seed: int = 7) -> Recording:
 
 
 class FailoverWatch(ScenarioWatch[SentinelLab]):
-    """Watches a lab with Sentinels for somebody who has never seen one."""
+    """Records simplified frames of a Sentinel lab, for readers who are new to Sentinel."""
 
     def __init__(self, lab: SentinelLab) -> None:
         super().__init__(lab)
@@ -66,7 +66,7 @@ class FailoverWatch(ScenarioWatch[SentinelLab]):
 
     @property
     def master(self) -> str:
-        """The name of the server that the Sentinels take for the master."""
+        """The name of the server that the Sentinels consider the master."""
         return self.lab.snapshot().named
 
     def sample(self) -> None:
@@ -77,24 +77,24 @@ class FailoverWatch(ScenarioWatch[SentinelLab]):
     def go_to(
         self, scenario: Scenario, until: float | None = None, seen: Recording | None = None
     ) -> None:
-        """Bring the lab to a moment, but not to one before its client, which every frame shows."""
+        """Replay a scenario, at least until its client has started, since every frame shows it."""
         started = next((each.at for each in scenario.actions if each.do == "write"), 0.0)
         super().go_to(scenario, None if until is None else max(until, started + 0.001), seen)
 
     def kill(self, node: str) -> None:
-        """`kill -9` a node. Of all that happens, this is what the recording marks."""
+        """Kill a node with `kill -9`. Kills are the only events that this recording marks."""
         self.recorder.note(node, "kill")
         super().kill(node)
 
     def run_for(self, seconds: float) -> None:
-        """Let time pass, in steps as short as those that a reader sees go by."""
+        """Advance time in steps of the same length as in live playback."""
         for _ in range(round(seconds / STEP_SECONDS)):
             self.step(STEP_SECONDS)
             self.sample()
 
 
 class FailoverView(LabView):
-    """The picture, with a button for what it is about."""
+    """The failover demo, with a button that kills the master."""
 
     watch: FailoverWatch
     watched_by = FailoverWatch
@@ -103,7 +103,7 @@ class FailoverView(LabView):
         super().__init__(watch, watch.recorder)
 
     def rows(self) -> list[list[Control]]:
-        """Kill the master, start what was killed, and time."""
+        """Return the controls that kill the master, restart killed nodes, and run time."""
         return [
             [
                 self.button(KILL, self._kill, "kill -9: its process is gone at once"),
@@ -131,7 +131,7 @@ class FailoverView(LabView):
             (self.watch.kill if up[name] else self.watch.restart)(name)
 
     def receive(self, message: dict[str, Any]) -> None:
-        """A server that is pressed is killed, or started again; else a step of time."""
+        """Kill or restart a clicked server; pass other messages to the base class."""
         if message.get("type") != "pick":
             super().receive(message)
             return
@@ -166,7 +166,7 @@ def _state(lab: SentinelLab) -> dict[str, Json]:
 
 
 def _words(master: str, down: set[str], suspicions: list[bool], writer: Writer) -> str:
-    """One sentence or two about this moment."""
+    """Return one or two sentences that describe the current state."""
     if master not in down:
         ended = [write for write in writer.writes if write.ended is not None]
         if ended and not ended[-1].acknowledged:
@@ -203,7 +203,7 @@ def _last_gap(ended: list[Write]) -> float | None:
 
 @fallback_for("failover")
 def _failover_fallback(recording: Recording) -> str:
-    """What happened, in order; then the counts."""
+    """Return a table of the captions in order, followed by the write counts."""
     told: dict[str, float] = {}
     for frame in recording.frames:
         told.setdefault(str(frame.state["words"]), frame.time - recording.frames[0].time)

@@ -1,7 +1,7 @@
-"""What a view looks like where no script runs: a table, and a line chart for what changes in time.
+"""Static HTML fallbacks for views on pages without scripts: tables and line charts.
 
-GitHub and nbconvert strip scripts and most styles, so this is plain HTML.  Each kind may register
-a function of its own; a kind without one shows the scalars of its last frame.
+GitHub and nbconvert strip scripts and most styles, so this is plain HTML. Each kind of recording
+may register its own renderer; a kind without one shows the scalars of its last frame.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ _CHART_WIDTH, _CHART_HEIGHT, _CHART_MARGIN = 640, 180, 8
 
 
 def fallback_for(kind: str) -> Callable[[Fallback], Fallback]:
-    """Make the decorated function draw recordings of this kind."""
+    """Return a decorator that registers the fallback renderer for a kind of recording."""
 
     def register(function: Fallback) -> Fallback:
         _KINDS[kind] = function
@@ -52,7 +52,7 @@ def fallback_for(kind: str) -> Callable[[Fallback], Fallback]:
 
 
 def fallback_html(recording: Recording) -> str:
-    """The static form of a recording: its title, what its kind draws, and its last events."""
+    """Render a recording as static HTML: its title, its kind's fallback, and its last events."""
     home = _HOMES.get(recording.kind)
     if home is not None:  # a recording may come from a file before its view was ever imported
         import_module(home)
@@ -62,7 +62,7 @@ def fallback_html(recording: Recording) -> str:
 
 
 def last_frame_table(recording: Recording) -> str:
-    """The scalars of the last frame, one row each."""
+    """Return an HTML table with one row per scalar of the last frame."""
     if not recording.frames:
         return "<p>Nothing was recorded.</p>"
     last = recording.frames[-1]
@@ -75,7 +75,7 @@ def last_frame_table(recording: Recording) -> str:
 
 
 def cell_text(value: Json) -> str:
-    """One scalar as a reader wants it: thousands apart, few decimals, yes and no."""
+    """Format a scalar for display, with thousands separators, few decimals, and yes or no."""
     if isinstance(value, bool):
         return "yes" if value else "no"
     if isinstance(value, int):
@@ -88,7 +88,7 @@ def cell_text(value: Json) -> str:
 def table_html(
     head: Sequence[str], rows: Iterable[Sequence[str]], *, numbers: Iterable[int] = ()
 ) -> str:
-    """An HTML table of texts; the columns in `numbers` are aligned to the right."""
+    """Return an HTML table of strings, with the columns in `numbers` right-aligned."""
     right = set(numbers)
 
     def cells(tag: str, texts: Sequence[str]) -> str:
@@ -106,9 +106,9 @@ def table_html(
 
 
 def line_chart_svg(points: Sequence[tuple[float, float]], *, alt: str, low: str, high: str) -> str:
-    """Draw a small line chart from zero up.
+    """Return a small SVG line chart whose value axis starts at zero.
 
-    `alt` says in words what it shows; `low` and `high` label the time axis and the value axis.
+    `alt` is the alternative text; `low` labels the time axis and `high` the value axis.
     """
     if len(points) < 2:
         return ""

@@ -1,9 +1,9 @@
-"""Charts of results, drawn with plotly in the house's style.
+"""Plotly charts of benchmark and experiment results, in the book's style.
 
-Every figure has a title and, in `layout.meta["alt"]`, words for readers who cannot see it. Nothing
-is loaded from elsewhere: a notebook gets the figure as data for JupyterLab's own plotly, and the
-website draws the same data with its one copy of plotly.js in the colors of the reader's theme.
-Colors and backgrounds are chosen to be legible on light and on dark.
+Every figure has a title, and alternative text in `layout.meta["alt"]`. Nothing is loaded from other
+sites: a notebook gets the figure as data for JupyterLab's own plotly, and the website draws the
+same data with its single copy of plotly.js, in the colors of the reader's theme. Colors and
+backgrounds are legible in both light and dark themes.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ plotly.io.renderers.default = "plotly_mimetype"
 
 
 def house_figure(title: str, *, alt: str, x: str, y: str, height: int = 380) -> go.Figure:
-    """An empty figure in the house's style; `x` and `y` are the axes' titles."""
+    """Return an empty figure in the book's style; `x` and `y` are the axis titles."""
     axis = {"gridcolor": GRID, "zerolinecolor": GRID, "linecolor": GRID, "ticks": ""}
     return go.Figure(
         layout={
@@ -58,7 +58,7 @@ def house_figure(title: str, *, alt: str, x: str, y: str, height: int = 380) -> 
 
 
 def throughput(results: Mapping[str, Result], *, title: str = "Throughput over time") -> go.Figure:
-    """Requests a second in each window of each run, by label."""
+    """Plot the requests per second in each window of each labeled run."""
     summary = "; ".join(f"{name}: {one.throughput:,.0f} a second" for name, one in results.items())
     figure = house_figure(
         title,
@@ -78,10 +78,10 @@ def throughput(results: Mapping[str, Result], *, title: str = "Throughput over t
 
 
 def latency(results: Mapping[str, Result], *, title: str = "Latency by percentile") -> go.Figure:
-    """The latency that each share of the requests did not exceed.
+    """Plot latency by percentile for each labeled run.
 
-    The axis of percentiles counts nines: 90, 99 and 99.9 % are as far apart, because that is
-    where latencies differ.
+    The percentile axis counts nines: 90, 99 and 99.9% are equally spaced, because latencies differ
+    most in the tail.
     """
     summary = "; ".join(
         f"{name}: median {one.p50_ms:.3g} ms, 99th percentile {one.p99_ms:.3g} ms"
@@ -114,10 +114,10 @@ def latency(results: Mapping[str, Result], *, title: str = "Latency by percentil
 
 
 def latency_curve(result: Result, points_max: int = 200) -> list[tuple[float, float]]:
-    """(percentile, latency in ms) along a run's histogram, ascending, the last one at the maximum.
+    """Return ascending (percentile, latency in ms) points of a run, ending at the maximum.
 
-    The maximum stands at the percentile of the last request but one, since 100 % has infinitely
-    many nines.
+    The maximum is placed at the percentile of the second-to-last request, because 100% has
+    infinitely many nines.
     """
     histogram = result.histogram
     if not histogram.total:
@@ -132,9 +132,10 @@ def latency_curve(result: Result, points_max: int = 200) -> list[tuple[float, fl
 def littles_law(
     results: Mapping[str, Result], *, title: str = "Little's law, checked"
 ) -> go.Figure:
-    """Throughput times mean response time against the requests that a run kept under way.
+    """Plot throughput times mean response time against each run's requests in flight.
 
-    One point a run; the law says that all lie on the diagonal.  Raises ValueError without a run.
+    Each run is one point, and Little's law puts all points on the diagonal. Raises ValueError if
+    there are no runs.
     """
     if not results:
         raise ValueError("no run to check the law on")
@@ -174,9 +175,9 @@ def littles_law(
 
 
 def sweep(results: Sequence[Result], by: str, *, title: str = "", log: bool = True) -> go.Figure:
-    """Throughput and 99th percentile as one setting changes (`by`: "clients", "pipeline" ...).
+    """Plot throughput and p99 latency against one setting (`by`: "clients", "pipeline" ...).
 
-    Raises AttributeError if runs have no such setting.
+    Raises AttributeError if the runs have no such setting.
     """
     xs = [getattr(one.settings, by) for one in results]
     summary = "; ".join(
@@ -210,7 +211,7 @@ def sweep(results: Sequence[Result], by: str, *, title: str = "", log: bool = Tr
             "title": {"text": "p99 (ms)"},
             "rangemode": "tozero",
             "showgrid": False,
-            "tickmode": "auto",  # else its marks stand level with the left axis, at odd numbers
+            "tickmode": "auto",  # otherwise ticks align with the left axis, at odd values
             "nticks": 6,
         },
         margin={"r": 64},
@@ -222,21 +223,21 @@ def sweep(results: Sequence[Result], by: str, *, title: str = "", log: bool = Tr
 
 @dataclass(frozen=True)
 class CapacityPlan:
-    """How many nodes a service needs, by what each of its demands asks for.
+    """The number of nodes that a service needs for each of its requirements.
 
-    `needs` counts nodes by reason; `nodes` is what is needed in the end.
+    `needs` maps each requirement to a node count; `nodes` is the resulting total.
     """
 
     needs: Mapping[str, int]
 
     @property
     def nodes(self) -> int:
-        """The greatest of the needs."""
+        """The number of nodes needed, which is the largest count in `needs`."""
         return max(self.needs.values())
 
     @property
     def reason(self) -> str:
-        """What that need is."""
+        """The requirement that needs the most nodes."""
         return max(self.needs, key=lambda name: self.needs[name])
 
 
@@ -248,9 +249,9 @@ def plan_capacity(
     node_bytes: float,
     headroom: float = 0.5,
 ) -> CapacityPlan:
-    """Nodes needed for a peak load and a data set, each node used up to `headroom` of its limits.
+    """Compute the nodes for a peak load and a data set, using `headroom` of each node's limits.
 
-    Raises ValueError for figures that are not positive.
+    Raises ValueError for values that are not positive.
     """
     if min(peak_qps, node_qps, data_bytes, node_bytes) <= 0 or not 0 < headroom <= 1:
         raise ValueError("loads and limits are positive, headroom lies above 0 and up to 1")
@@ -263,7 +264,7 @@ def plan_capacity(
 
 
 def capacity(plans: Mapping[str, CapacityPlan], *, title: str = "Nodes needed") -> go.Figure:
-    """Bars of the nodes that each plan needs for each reason, labeled with their numbers."""
+    """Plot a labeled bar for the nodes that each plan needs for each requirement."""
     summary = "; ".join(
         f"{name}: {plan.nodes:,} nodes, because of {plan.reason}" for name, plan in plans.items()
     )
@@ -292,15 +293,16 @@ def read_scaling(
     shares: Sequence[float] = (0.05, 0.2, 0.5),
     replicas_max: int = 8,
 ) -> go.Figure:
-    """How many requests a master and its replicas answer together, by the number of replicas.
+    """Plot the combined throughput of a master and its replicas against the replica count.
 
-    Lines are the rule min(C / w, N C / (1 - w)): the master takes all writes, replicas the reads.
+    The lines show min(C / w, N C / (1 - w)): the master takes all writes and the replicas all
+    reads.
 
     Args:
-        capacity: C, what one server can do, in requests a second.
-        measured: for a share of writes, what was measured by number of replicas.
+        capacity: C, the capacity of one server, in requests per second.
+        measured: For each share of writes, the measured throughput by number of replicas.
         shares: w, the shares of writes to draw a line for.
-        replicas_max: where the lines end.
+        replicas_max: The largest number of replicas on the lines.
     """
 
     def rule(writes: float, replicas: float) -> float:
@@ -343,10 +345,10 @@ def read_scaling(
 def outage_map(
     outages: Sequence[Outage], *, backlog_bytes: int, reconnect_seconds: float
 ) -> go.Figure:
-    """How each outage was repaired, by its length and by what was written meanwhile.
+    """Plot the kind of resync after each outage, by outage length and write rate.
 
-    The curve is the rule: a partial copy as long as the backlog holds what was written during the
-    outage and the `reconnect_seconds` after it.
+    The curve is the predicted boundary: a partial resync works as long as the backlog holds
+    everything written during the outage and the `reconnect_seconds` after it.
     """
     looks = {
         "not noticed": (COLORS[5], "circle-open"),
@@ -395,7 +397,7 @@ def outage_map(
 
 
 def waiting(results: Mapping[str, Result], *, title: str = "Requests waiting") -> go.Figure:
-    """How many requests of an open loop were due and not yet sent, at the end of each window."""
+    """Plot how many open-loop requests were due but not yet sent at the end of each window."""
     summary = "; ".join(
         f"{name}: at most {max((one.waiting for one in result.windows), default=0):,}"
         for name, result in results.items()
@@ -418,7 +420,7 @@ def waiting(results: Mapping[str, Result], *, title: str = "Requests waiting") -
 
 
 def _log_axis(values: Sequence[float]) -> dict[str, Any]:
-    """A logarithmic axis for these values: marks at powers of ten, on a short one also at 2, 5."""
+    """Return log-axis settings with ticks at powers of ten, and at 2 and 5 on a short axis."""
     above = [value for value in values if value > 0] or [1.0]
     low, high = math.floor(math.log10(min(above))), math.ceil(math.log10(max(above)))
     factors = (1, 2, 5) if math.log10(max(above) / min(above)) < 1.5 else (1,)
@@ -427,5 +429,5 @@ def _log_axis(values: Sequence[float]) -> dict[str, Any]:
 
 
 def _nines(percentile: float) -> float:
-    """How many nines a percentile has: 0 for 0 %, 1 for 90 %, 2 for 99 %."""
+    """Return the number of nines in a percentile: 0 for 0%, 1 for 90%, 2 for 99%."""
     return -math.log10(1 - percentile / 100)

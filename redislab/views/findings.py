@@ -1,7 +1,7 @@
-"""A finding: what a lesson says of its run, and whether the run on the page shows it.
+"""Findings: a lesson's claim about its run, and whether the run on the page supports it.
 
-A measured run can go wrong, and the text around it was written before it. So the lesson states what
-the run must show as a condition, and the page tells its reader whether it did.
+A measured run can go wrong, and the text around it was written beforehand. So the lesson states the
+expected result as a condition, and the page reports whether it held.
 
     Finding("Ten clients already keep the server busy.", ratio < 1.5)
 """
@@ -16,12 +16,12 @@ from redislab.views.predictions import APART
 
 @dataclass(frozen=True)
 class Finding:
-    """A statement about the run above, and whether it holds there.
+    """A claim about the preceding run, and whether the run supports it.
 
     Attributes:
-        claim: the statement, a whole sentence.
-        holds: whether the run shows it.
-        otherwise: what to think, or do, where it does not.
+        claim: The claim, as a full sentence.
+        holds: Whether the run supports it.
+        otherwise: The explanation or advice to show if it does not.
     """
 
     claim: str

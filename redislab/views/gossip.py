@@ -1,11 +1,10 @@
-"""The view of a cluster's gossip: who pings whom, and who has last heard of whom, and how.
+"""The cluster gossip view: pings between nodes, and each node's latest pong from the others.
 
-`GossipView` has a `Bus` (`labs/busmodel.py`, the same rules that the figures come from), lets time
-pass in it, and records for every moment what was sent, and for each node how old the last pong is
-that it knows of each other one: whether it had that pong itself or took another's word for it,
-whether it has heard of the other one at all, and whether it suspects it (`fail?`) or has a verdict
-(`fail`). Nothing in a frame says where it comes from, so that what real nodes answer to CLUSTER
-NODES can be drawn in the same way.
+`GossipView` advances a `Bus` (`labs/busmodel.py`, the model that the charts also use). Each frame
+records the messages sent and, for each pair of nodes, the age of the last known pong: whether it
+was received directly or learned through gossip, whether the other node is known at all, and whether
+it is suspected (`fail?`) or marked as failed (`fail`). Frames do not depend on their source, so the
+CLUSTER NODES replies of real nodes can be drawn the same way.
 """
 
 from __future__ import annotations
@@ -41,7 +40,7 @@ TIMEOUTS = (1.0, 2.0, 5.0, DEFAULT_TIMEOUT)
 FRAME_SECONDS = 0.2
 FRAMES_MAX = 200  # some 200 kB with a dozen nodes
 BELIEVE = "believe gossip (Redis 4)"
-RATE_SECONDS = 1.0  # over which messages are counted
+RATE_SECONDS = 1.0  # the window over which the message rate is measured
 
 WORDS = {
     "-": "itself",
@@ -51,26 +50,26 @@ WORDS = {
     "s": "fail?",
     "x": "fail",
 }
-"""What a letter in a frame's `how` says."""
+"""The meaning of each letter in a frame's `how` field."""
 
 
 class GossipView(TimedView):
-    """A cluster that gossips, for its reader to watch and to disturb.
+    """An interactive model of cluster gossip, in which the reader can add and silence nodes.
 
-    Nodes are called n1, n2 and so on.
+    Nodes are named n1, n2 and so on.
 
     Args:
-        nodes: how many there are at first.
-        timeout: their `cluster-node-timeout`, in seconds.
-        trusts: whether a gossip entry counts as a pong, as it does since Redis 4.0.
-        seed: of all chance.
-        title: the title, also for a screen reader.
+        nodes: The initial number of nodes.
+        timeout: Their `cluster-node-timeout`, in seconds.
+        trusts: Whether a gossip entry counts as a pong, as it does since Redis 4.0.
+        seed: The random seed.
+        title: The title, also used by screen readers.
 
     Attributes:
-        bus: the cluster as it is now.
+        bus: The current state of the cluster model.
 
     Raises:
-        ValueError: there are too few nodes or too many to draw, or the timeout is not above zero.
+        ValueError: There are too few or too many nodes to draw, or the timeout is not positive.
     """
 
     def __init__(
@@ -84,27 +83,27 @@ class GossipView(TimedView):
     ) -> None:
         self._title = title
         self._seed = seed
-        self._owed = 0.0  # tenths of a second that have passed for the reader, and not yet here
+        self._owed = 0.0  # tenths of a second requested but not yet simulated
         made = {"nodes": nodes, "timeout": timeout, "trusts": trusts, "seed": seed, "title": title}
         self.script = Script(lambda: self.now, made)
         super().__init__(self._begin(nodes, timeout, trusts=trusts), steps_time=True)
 
     @classmethod
     def played(cls, told: Mapping[str, Any], time: float) -> GossipView:
-        """The view that a script makes, up to a moment of its time in seconds."""
+        """Return the view that results from replaying a script up to a time in seconds."""
         view = cls(**told["made"])
         do_again(view, told, time)
         return view
 
     def go_on_to(self, time: float) -> None:
-        """Let time pass up to a moment."""
+        """Advance the model's clock to a given time."""
         if time - self.now > 1 / (2 * LOOKS_A_SECOND):
             self.run_for(time - self.now)
 
     # -- what a reader does ----------------------------------------------------------------------
 
     def run_for(self, seconds: float) -> None:
-        """Let time pass, with a frame for each fifth of a second."""
+        """Advance time, recording a frame every fifth of a second."""
         looks = round(seconds * LOOKS_A_SECOND)
         each = round(FRAME_SECONDS * LOOKS_A_SECOND)
         for done in range(1, looks + 1):
@@ -114,12 +113,12 @@ class GossipView(TimedView):
 
     @scripted
     def add(self) -> str:
-        """Let a node join, which one other node knows, and return its name.
+        """Add a node, introduce it to one existing node, and return its name.
 
         Raises:
-            ValueError: there are as many as can be drawn, or all are silent.
+            ValueError: No more nodes can be drawn, or all nodes are silent.
         """
-        # The largest cluster to begin with has room for one more.
+        # The largest initial cluster still has room for one more node.
         if len(self.bus.nodes) > NODES_MAX:
             raise refusal(ValueError(f"{len(self.bus.nodes)} nodes are as many as can be drawn"))
         talking = [node.number for node in self.bus.nodes if node.number not in self.bus.silent]
@@ -133,7 +132,7 @@ class GossipView(TimedView):
 
     @scripted
     def silence(self, name: str) -> None:
-        """Let a node say nothing any more; raises ValueError if there is no such node."""
+        """Stop a node from sending messages; raise ValueError if there is no such node."""
         number = self._find(name)
         if number not in self.bus.silent:
             silence(self.bus, number)
@@ -141,7 +140,7 @@ class GossipView(TimedView):
 
     @scripted
     def wake(self, name: str) -> None:
-        """Let a node talk again; raises ValueError if there is no such node."""
+        """Let a silenced node send again; raise ValueError if there is no such node."""
         number = self._find(name)
         if number in self.bus.silent:
             wake(self.bus, number)
@@ -149,13 +148,13 @@ class GossipView(TimedView):
 
     @scripted
     def trust(self, *, others: bool) -> None:
-        """Let gossip entries count as pongs, or not, as it was before Redis 4.0."""
+        """Set whether gossip entries count as pongs; before Redis 4.0 they did not."""
         if self.bus.trusts != others:
             self.bus.trusts = others
             self._say("all nodes", "believe others" if others else "believe nobody")
 
     def restart(self, nodes: int, timeout: float) -> None:
-        """Begin again with another cluster; raises ValueError for one that cannot be."""
+        """Start over with a new cluster; raise ValueError for invalid parameters."""
         self.hold()
         made = {**self.script.made, "nodes": nodes, "timeout": timeout, "trusts": self.bus.trusts}
         self.script = Script(lambda: self.now, made)
@@ -164,7 +163,7 @@ class GossipView(TimedView):
 
     @property
     def names(self) -> list[Json]:
-        """What the nodes are called."""
+        """The names of the nodes."""
         return [name_of(node.number) for node in self.bus.nodes]
 
     @property
@@ -176,18 +175,18 @@ class GossipView(TimedView):
 
     @property
     def is_over(self) -> bool:
-        """Nothing ends a model."""
+        """Always False, because the model has no lab that could be closed."""
         return False
 
     def pass_time(self, seconds: float) -> None:
-        """Let a short time pass; what is less than a tenth of a second is kept for the next one."""
+        """Advance by a short time, carrying any remainder below 0.1 s over to the next call."""
         self._owed += seconds * LOOKS_A_SECOND
         looks, self._owed = divmod(self._owed + 1e-9, 1)
         if looks:
             self.run_for(looks / LOOKS_A_SECOND)
 
     def rows(self) -> list[list[Control]]:
-        """Controls for a cluster, for its nodes, and for time."""
+        """Return the controls for the cluster, its nodes, and time."""
         timeouts = [(f"{one:g} s", one) for one in sorted({*TIMEOUTS, self.bus.timeout})]
         return [
             [
@@ -218,7 +217,7 @@ class GossipView(TimedView):
         ]
 
     def receive(self, message: dict[str, Any]) -> None:
-        """A step of time, or a node that was pressed: the buttons are for it now."""
+        """Handle a time step, or select the node that the reader clicked."""
         if message.get("type") == "step":
             self.take_step(message.get("turn"))
         elif message.get("target") in self.names:
@@ -245,10 +244,10 @@ class GossipView(TimedView):
         self.restart(self.panel["nodes"].value, self.panel["timeout"].value)
 
     def _follow(self) -> None:
-        """Let the field of nodes offer those that there are."""
+        """Update the options of the node field to the current nodes."""
         self.panel["node"].offer(map(str, self.names))
 
-    # -- inside ----------------------------------------------------------------------------------
+    # -- internals -------------------------------------------------------------------------------
 
     def _begin(self, nodes: int, timeout: float, *, trusts: bool) -> Recorder:
         if not NODES_MIN <= nodes <= NODES_MAX:
@@ -280,15 +279,15 @@ class GossipView(TimedView):
         return recorder
 
     def _look(self) -> None:
-        """Let all nodes look once, and note what they have found out."""
+        """Run one cron tick on all nodes and record the resulting events."""
         before = self.bus.pings + self.bus.pongs
         step(self.bus)
         self._recent.append((self.now, self.bus.pings + self.bus.pongs - before))
         while self._recent[0][0] <= self.now - RATE_SECONDS + 1e-6:
             self._recent.popleft()
         for event in self.bus.events[self._told :]:
-            # A verdict goes to all at once: who came to it is told, and not who took it over. And
-            # whom the new node hears of is not news.
+            # A FAIL is broadcast, so record only the node that decided it, not those that adopt it.
+            # Also skip a new node's discovery of the existing nodes.
             took_over = event.what == "fail" and event.node != event.source
             is_new = event.what == "hears" and event.node > event.about
             if not (took_over or is_new):
@@ -298,7 +297,7 @@ class GossipView(TimedView):
         self._told = len(self.bus.events)
 
     def _say(self, who: str, what: str, detail: str = "") -> None:
-        """Note what the reader did."""
+        """Record an action of the reader as an event and a frame."""
         self._told = len(self.bus.events)
         self.recorder.note(who, what, detail)
         self.recorder.sample()
@@ -312,7 +311,7 @@ class GossipView(TimedView):
     def _sample(self) -> Mapping[str, Json]:
         bus, sent = self.bus, self.bus.sent or []
         state = frame_of(bus, sent)
-        # Of the second that has passed, or of as much of it as there was.
+        # Measure over the last second, or over less at the start.
         seconds = len(self._recent) / LOOKS_A_SECOND
         count = sum(number for _, number in self._recent)
         state["rate"] = round(count / len(bus.nodes) / seconds, 2) if seconds else None
@@ -321,15 +320,15 @@ class GossipView(TimedView):
 
 
 def name_of(number: int) -> str:
-    """What a node is called: the first one is n1."""
+    """Return a node's display name; node 0 is n1."""
     return f"n{number + 1}"
 
 
 def frame_of(bus: Bus, sent: list[Sent]) -> dict[str, Json]:
-    """What all nodes know, and what was sent meanwhile, as a frame has it.
+    """Return the frame state: what all nodes know, and the messages sent since the last frame.
 
-    `ages` has a row for each node, with tenths of a second since the last pong that it knows of
-    each other one, -1 if there is none; `how` likewise has a letter for each, of `WORDS`.
+    `ages` has a row per node, with the tenths of a second since its last known pong from each other
+    node, or -1 if there is none. `how` has a letter from `LETTER_MEANINGS` for each pair.
     """
     ages: list[Json] = [
         [_age(bus, node, about) for about in range(len(bus.nodes))] for node in bus.nodes
@@ -362,7 +361,7 @@ def _letter(node: Node, about: int) -> str:
 
 
 def _words(event: Happened) -> tuple[str, str]:
-    """What has happened, and how its node came to know."""
+    """Return an event's kind and a detail that says how the node learned of it."""
     other = name_of(event.about)
     if event.what == "hears":
         by = "" if event.source == event.node else f"{name_of(event.source)} has told of it"
@@ -377,7 +376,7 @@ def _words(event: Happened) -> tuple[str, str]:
 
 @fallback_for("gossip")
 def _gossip_fallback(recording: Recording) -> str:
-    """Who has last heard of whom at the end, as a table."""
+    """Return a table of the last pong ages between all nodes in the final frame."""
     if not recording.frames:
         return "<p>Nothing was recorded.</p>"
     names, state = recording.meta["names"], recording.frames[-1].state

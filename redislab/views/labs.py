@@ -1,7 +1,7 @@
-"""Which view shows which lab: the table behind `lab.view()`.
+"""The registry that maps each lab class to its views, used by `lab.view()`.
 
-One more picture of a lab is one more entry here. A view named here has a classmethod `of`, which
-makes it of a lab. The views of one lab that show the same share what takes the pictures.
+To add a view of a lab, add an entry here. Each listed view has a classmethod `of` that creates it
+from a lab. Views of the same lab that show the same data share one watch.
 """
 
 from __future__ import annotations
@@ -25,18 +25,18 @@ VIEWS: Mapping[str, Mapping[str, tuple[str, str]]] = {
     "RingLab": {"proxy": ("proxy", "ProxyView")},
     "StackLab": {"stack": ("stack", "StackView")},
 }
-"""For each lab its pictures by name: the module and the class. The first one is shown unasked."""
+"""The module and class of each lab's views, by name. The first view is the default."""
 
 
 def view_of(lab: Lab, name: str = "") -> View:
-    """The view of a lab.
+    """Create a view of a lab.
 
     Args:
-        lab: which lab.
-        name: which of its pictures; "" is the first.
+        lab: The lab to show.
+        name: The name of the view; "" selects the default.
 
     Raises:
-        ValueError: there is no such picture of such a lab.
+        ValueError: The lab has no such view.
     """
     kinds = [each.__name__ for each in type(lab).__mro__ if each.__name__ in VIEWS]
     if not kinds:

@@ -1,10 +1,10 @@
-"""What the views of labs with several nodes have in common.
+"""Base classes for the views of multi-node labs.
 
-`LabWatch` is the logic: it takes frames of a lab while time passes, and does to nodes and links
-what the buttons say, all through the lab. `LabView` puts a recorder of a watch into a notebook,
-with the buttons for faults and, in `sim`, for time.
+`LabWatch` is the logic: it samples frames of a lab as time passes, and applies the buttons' actions
+to nodes and links, all through the lab. `LabView` shows a watch's recorder in a notebook, with
+buttons for faults and, in `sim`, for time.
 
-In `sim` time stands still between cells, unless the reader lets it run (`timed.py`).
+In `sim`, time is frozen between cells unless the reader starts playback (`timed.py`).
 """
 
 from __future__ import annotations
@@ -25,8 +25,8 @@ from redislab.views.recording import Frame, Recorder, Recording
 from redislab.views.timed import TimedView
 
 SAMPLE_SECONDS = 0.25  # between two frames while time passes
-SAMPLES_MAX = 240  # of one `run_for`: a long wait is sampled more coarsely
-TICK_SAMPLES_MAX = 4  # of one step
+SAMPLES_MAX = 240  # per `run_for`: a long wait is sampled more coarsely
+TICK_SAMPLES_MAX = 4  # per playback step
 TICK_WORK_SECONDS = 0.25  # a step that takes longer is cut short
 
 Signal = Literal["kill", "pause", "resume"]
@@ -44,19 +44,19 @@ def check_signal(lab: Any, node: str, action: Signal) -> None:
 
 
 class LabWatch(ABC):
-    """Watches a lab and does what the buttons of its views say.
+    """Records frames of a lab and performs the actions of its views' buttons.
 
     Attributes:
-        lab: which one.
+        lab: The lab being watched.
     """
 
     def __init__(self, lab: NetworkLab) -> None:
         self.lab = lab
-        self._lock = RLock()  # the thread that watches and the cell that acts both take frames
+        self._lock = RLock()  # both the sampling thread and the cell thread record frames
 
     @classmethod
     def of(cls, lab: Any) -> Self:
-        """The one that takes the pictures for all views of a lab that show the same."""
+        """Return the lab's shared watch of this class, creating it on first use."""
         if cls.__name__ not in lab.beside:
             lab.beside[cls.__name__] = cls(lab)
         watch: Self = lab.beside[cls.__name__]
@@ -67,31 +67,31 @@ class LabWatch(ABC):
         """Record a frame now."""
 
     def kill(self, node: str) -> None:
-        """`kill -9` a node."""
+        """Kill a node with `kill -9`."""
         self.do(lambda: self.lab.kill(node))
 
     def restart(self, node: str) -> None:
-        """Start it again at the same address."""
+        """Restart a node at the same address."""
         self.do(lambda: self.lab.restart(node))
 
     def pause(self, node: str) -> None:
-        """Let its process stand still."""
+        """Suspend a node's process."""
         self.do(lambda: self.lab.pause(node))
 
     def resume(self, node: str) -> None:
-        """Let it go on."""
+        """Resume a suspended node."""
         self.do(lambda: self.lab.resume(node))
 
     def cut(self, a: str, b: str) -> None:
-        """Let nothing through between two hosts."""
+        """Block all traffic between two hosts."""
         self.do(lambda: self.lab.cut(a, b))
 
     def delay(self, a: str, b: str, seconds: float) -> None:
-        """Let everything between two hosts take longer."""
+        """Add latency between two hosts."""
         self.do(lambda: self.lab.delay(a, b, seconds))
 
     def drop(self, a: str, b: str) -> None:
-        """Lose what is under way between two hosts, and break their connections."""
+        """Discard the data in flight between two hosts and break their connections."""
         self.do(lambda: self.lab.drop(a, b))
 
     def heal(self) -> None:
@@ -99,11 +99,11 @@ class LabWatch(ABC):
         self.do(self.lab.heal)
 
     def tick(self, seconds: float, run: Callable[[float], object] | None = None) -> None:
-        """Let a short time pass that the reader sees go by, in one to four steps of one length.
+        """Advance by one playback step, in one to four equal parts with a frame after each.
 
         Args:
-            seconds: how long, on the lab's clock.
-            run: lets time pass, with whatever is done meanwhile; None is `step`.
+            seconds: The duration, on the lab's clock.
+            run: The function that advances time, with any workload; None means `step`.
         """
         run = self.step if run is None else run
         began = time.perf_counter()
@@ -115,55 +115,56 @@ class LabWatch(ABC):
                 break
 
     def let_pass(self, seconds: float) -> None:
-        """Let time pass on the lab's clock, recording as it does."""
+        """Advance the lab's clock, recording frames along the way."""
         steps = max(1, min(SAMPLES_MAX, round(seconds / SAMPLE_SECONDS)))
         for _ in range(steps):
             self.step(seconds / steps)
             self.sample()
 
     def step(self, seconds: float) -> None:
-        """Let time pass until the next frame."""
+        """Advance time to the next frame."""
         self.lab.run_for(seconds)
 
     def do(self, action: Callable[[], object]) -> None:
-        """Do something to the lab, with a frame before it and one after it."""
+        """Run an action on the lab, recording a frame before and after it."""
         self.sample()
         action()
         self.sample()
 
     def add(self, recorder: Recorder, frame: Frame) -> None:
         """Add a frame, and the lab's events, to a recording."""
-        if self.lab.closed:  # while the frame was taken: who did not answer had ended with the lab
+        if self.lab.closed:  # closed while sampling, so unresponsive nodes are not real failures
             return
         recorder.take_events(self.lab.events)
         last = recorder.last
-        # In `sim` time stands still between cells but for the asking itself: nothing has changed.
+        # In `sim`, only the sampling itself advances time between cells; skip such unchanged
+        # frames.
         if last is None or last.state != frame.state or frame.time - last.time > SAMPLE_SECONDS / 2:
             recorder.add(frame)
 
 
 class LabView(TimedView):
-    """A view of a watch: its buttons, and the thread that keeps looking where time goes by itself.
+    """A view of a `LabWatch`, with its buttons and, in real time, a sampling thread.
 
-    In `live` and `redis` a thread takes a frame every quarter of a second until `close`; in `sim`,
-    where time stands still between cells, frames are taken as time is made to pass.
+    In `live` and `redis`, a thread samples a frame every quarter of a second until `close`. In
+    `sim`, where time is frozen between cells, frames are sampled as time is advanced.
     """
 
     watched_by: ClassVar[type[Any]]
-    """What takes its pictures."""
+    """The class of the watch that records this view's frames."""
 
     def __init__(self, watch: LabWatch, recorder: Recorder) -> None:
         super().__init__(recorder, steps_time=watch.lab.world == "sim")
         self.watch = watch
         self._closed = Flag()
-        if recorder.last is None or not watch.lab.closed:  # of that one, what was recorded
+        if recorder.last is None or not watch.lab.closed:  # a closed lab shows what was recorded
             watch.sample()
         if not self._steps_time:
             Thread(target=self._keep_sampling, name="redislab-view", daemon=True).start()
 
     @classmethod
     def of(cls, lab: Any) -> Self:
-        """The view of a lab."""
+        """Return a view of a lab."""
         make: Any = cls
         view: Self = make(cls.watched_by.of(lab))
         return view
@@ -172,26 +173,26 @@ class LabView(TimedView):
     def revived(
         cls, lab: Any, run: Scenario, time: float | None = None, seen: Recording | None = None
     ) -> Self:
-        """The view of a lab, at its beginning, that is brought to a moment of a run.
+        """Replay a scenario on a fresh lab up to a given time, and return the lab's view.
 
         Args:
-            lab: made by `run.start`.
-            run: what was done.
-            time: in seconds of the lab's clock; None is the end.
-            seen: what was recorded of it, which the view begins with.
+            lab: A lab created by `run.start`.
+            run: The scenario to replay.
+            time: The time to stop at, in seconds of the lab's clock; None means the end.
+            seen: A recording of the run, whose frames the view starts with.
         """
         cls.watched_by.of(lab).go_to(run, time, seen)
         return cls.of(lab)
 
     def close(self) -> None:
-        """Take no more frames; what was recorded stays on show."""
+        """Stop sampling frames; the recording stays displayed."""
         self.hold()
         self._closed.set()
         self.publish()
         super().close()
 
     def refresh(self) -> None:
-        """Take a frame after a cell that did something to the lab itself."""
+        """Sample a frame after a cell, which may have changed the lab directly."""
         if not self._closed.is_set() and not self.watch.lab.closed:
             self.watch.sample()
             self.offer()
@@ -202,7 +203,7 @@ class LabView(TimedView):
         return self._closed.is_set() or self.watch.lab.closed
 
     def controls(self) -> list[Any]:
-        """The rows of buttons; none for a view that is closed."""
+        """Return the rows of buttons, or none if the view is closed."""
         return [] if self._closed.is_set() else super().controls()
 
     def before_action(self) -> None:
@@ -211,15 +212,15 @@ class LabView(TimedView):
             self.reopen()
 
     def reopen(self) -> None:
-        """Go on although the lab is closed.
+        """Continue after the lab was closed, in subclasses that support it.
 
         Raises:
-            RuntimeError: nothing is left to go on with.
+            RuntimeError: The lab cannot be reopened.
         """
         raise refusal(RuntimeError("the lab is closed; run its cell again"))
 
     def node_row(self) -> list[Control]:
-        """A node to choose, and what can be done to it."""
+        """Return a node selector and the buttons that act on the selected node."""
         return [
             Control("choice", "node", options=self._nodes()),
             self.button("kill -9", lambda: self._signal("kill"), "kill the process"),
@@ -233,7 +234,7 @@ class LabView(TimedView):
         getattr(self.watch, action)(self.node)
 
     def link_row(self) -> list[Control]:
-        """A link to choose, and what can be done to links."""
+        """Return a link selector and the buttons that act on links."""
         return [
             Control("choice", "link", options=self._links()),
             self.button("cut", lambda: self.watch.cut(*self.link), "let nothing through"),
@@ -244,7 +245,7 @@ class LabView(TimedView):
         ]
 
     def run_buttons(self) -> list[Control]:
-        """Let a second pass, or ten."""
+        """Return the buttons that advance time by one and by ten seconds."""
         return [
             self.button("run 1 s", lambda: self._run(1.0), "let a second pass"),
             self.button("run 10 s", lambda: self._run(10.0), "let ten seconds pass"),
@@ -258,24 +259,24 @@ class LabView(TimedView):
 
     @property
     def node(self) -> str:
-        """The node that is chosen."""
+        """The selected node."""
         return str(self.panel["node"].value)
 
     @property
     def link(self) -> tuple[str, str]:
-        """The two hosts of the link that is chosen."""
+        """The two hosts of the selected link."""
         a, b = str(self.panel["link"].value).split(" - ")
         return a, b
 
     def go_on_with(self, watch: LabWatch, recorder: Recorder) -> None:
-        """Show another lab from now on; the buttons are for that one."""
+        """Switch the view and its buttons to another lab's watch and recorder."""
         self.hold()
         self.watch = watch
         self.show(recorder)
         self.offer()
 
     def offer(self) -> None:
-        """Offer the nodes and links that there are now; what is chosen stays so if it is there."""
+        """Update the node and link selectors, keeping each selection if it still exists."""
         for name, there in (("node", self._nodes()), ("link", self._links())):
             if name in self.panel:
                 self.panel[name].offer(there)
@@ -289,11 +290,11 @@ class LabView(TimedView):
         return links + [f"client - {name}" for name in names]
 
     def pass_time(self, seconds: float) -> None:
-        """Let a short time pass."""
+        """Advance time by one playback step."""
         self.watch.tick(seconds)
 
     def receive(self, message: dict[str, Any]) -> None:
-        """A step of time, or a node or a link that was pressed: the buttons are for it now."""
+        """Handle a time step, or select the node or link that the reader clicked."""
         if message.get("type") == "step":
             self.take_step(message.get("turn"))
             return

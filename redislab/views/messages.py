@@ -1,11 +1,11 @@
 """The space-time diagram: hosts as lines, messages as arrows between them, time downward.
 
-It draws the journal of a simulation (`worlds/sim/journal.py`), whatever the messages are about.
-What stands on an arrow is said by a describing function: `describe` reads RESP in both directions
-and knows a data set by its first bytes; a lab with another protocol brings its own.
+It draws the journal of a simulation (`worlds/sim/journal.py`), for any protocol. A describing
+function labels each arrow. The default, `describe`, parses RESP in both directions and recognizes a
+data set by its first bytes; a lab with another protocol supplies its own.
 
-One frame is one message or one event, in the order in which they were sent or happened. In the real
-worlds messages belong to the kernel, and a journal has events only.
+Each frame is one message or one event, in chronological order. In the real worlds the kernel
+carries the messages, so the journal has only events.
 """
 
 from __future__ import annotations
@@ -26,12 +26,12 @@ from redislab.worlds.sim.journal import Message
 
 Tone = Literal["request", "reply", "data", "error", "quiet"]
 
-ENTRIES_MAX = 400  # more would neither fit a page nor a reader's patience
+ENTRIES_MAX = 400  # more would not fit on a page or be readable
 WORDS_MAX = 60  # characters of one command on an arrow
-COMMANDS_MAX = 3  # of one message
-TOGETHER_SECONDS = 0.001  # pieces of data so close to each other are one arrow
+COMMANDS_MAX = 3  # shown per message
+TOGETHER_SECONDS = 0.001  # data chunks sent within this interval become one arrow
 _ID = re.compile(r"\b([0-9a-f]{6})[0-9a-f]{34}\b")
-# What a client library says of itself before its first request.
+# The handshake commands that a client library sends before its first request.
 _GREETINGS = frozenset({b"HELLO", b"CLIENT"})
 _SIGNS = {
     "open": "connects",
@@ -42,9 +42,9 @@ _SIGNS = {
 
 @dataclass(frozen=True)
 class Label:
-    """What stands on an arrow, and in which color: a request, a reply, data, an error, or quiet.
+    """The text of an arrow and its tone (color): request, reply, data, error or quiet.
 
-    Pieces of data that leave together are one arrow, and its size is written beside the text.
+    Data chunks that are sent together become one arrow, with the total size beside the text.
     """
 
     text: str
@@ -52,11 +52,11 @@ class Label:
 
 
 Describe = Callable[[Message], Label | None]
-"""Says what a message is; None leaves it out."""
+"""A function that labels a message, or returns None to omit it."""
 
 
 def describe(message: Message) -> Label:
-    """Read a message as RESP: the words of its commands, or the reply."""
+    """Label a message by parsing it as RESP commands or a RESP reply."""
     if message.kind != "data":
         return Label(_SIGNS[message.kind], "error" if message.kind == "rst" else "quiet")
     data = message.data
@@ -90,7 +90,7 @@ def _commands(data: bytes) -> Label | None:
 
 
 def _short(data: bytes) -> str:
-    """Bytes as text that fits beside an arrow; of an ID of 40 digits the first six will do."""
+    """Return bytes as text that fits beside an arrow, with 40-digit IDs cut to six digits."""
     text = _ID.sub(r"\1…", printable(data[: 4 * WORDS_MAX]))
     return text if len(text) <= WORDS_MAX else f"{text[: WORDS_MAX - 2]} …"
 
@@ -119,15 +119,15 @@ class Entry:
 
     Attributes:
         kind: "message" or "event".
-        source: the sender; for an event the host, "" for the network.
-        target: the receiver; "" for an event.
-        sent: when, in seconds.
-        delivered: when it arrived; None for a message that has not, or never will.
-        text: what it says.
-        tone: what it is.
-        size: bytes.
-        lost: how often TCP had to send it again.
-        connection: the number of its connection.
+        source: The sender; for an event, its host, or "" for the network.
+        target: The receiver; "" for an event.
+        sent: The send time, in seconds.
+        delivered: The arrival time; None if the message has not arrived or never will.
+        text: The label.
+        tone: The category that determines the color.
+        size: The size in bytes.
+        lost: The number of TCP retransmissions.
+        connection: The connection number.
     """
 
     kind: Literal["message", "event"]
@@ -152,18 +152,18 @@ def entries(
     greetings: bool = False,
     events: bool = True,
 ) -> Iterator[Entry]:
-    """The messages and events of a journal that a diagram shows, in order.
+    """Yield the journal's messages and events that a diagram shows, in order.
 
     Args:
-        journal: of a simulation.
-        hosts: those to show; none means all but the lab's own observer.
-        since: leave out what was before, in seconds.
-        until: and what was after.
-        describe: says what a message is.
-        greetings: whether to show what client libraries say of themselves before they ask.
-        events: whether to show events.
+        journal: The journal of a simulation.
+        hosts: The hosts to show; empty means all except the lab's own observer.
+        since: Omit entries before this time, in seconds.
+        until: Omit entries after this time.
+        describe: The function that labels a message.
+        greetings: Whether to show the handshake of client libraries (HELLO, CLIENT).
+        events: Whether to show events.
     """
-    strangers: dict[int, str] = {}  # who has said nothing but greetings on a connection so far
+    strangers: dict[int, str] = {}  # by connection, the client still in its handshake
     for one in journal:
         if isinstance(one, Event):
             shown = not hosts or one.node in hosts or not one.node
@@ -193,9 +193,9 @@ def entries(
 
 
 def together(shown: Iterable[Entry]) -> Iterator[Entry]:
-    """The same entries, with pieces of data that left one after the other at once as one of them.
+    """Yield the entries, merging data chunks that were sent back to back.
 
-    It is named by the first, has the size of all, and has arrived when the last has.
+    A merged entry has the first chunk's label, the total size, and the last chunk's arrival time.
     """
     held: Entry | None = None
     pieces = 0
@@ -228,7 +228,7 @@ def _with_size(one: Entry, pieces: int) -> Entry:
 
 
 def _is_greeting(message: Message, strangers: dict[int, str]) -> bool:
-    """Whether a client introduces itself, or is answered; `strangers` are those who still do."""
+    """Return whether a message is part of a client handshake, and update `handshaking`."""
     if message.kind != "data":
         return False
     first = message.data.split(b"\r\n", 3)[2:3]
@@ -240,15 +240,15 @@ def _is_greeting(message: Message, strangers: dict[int, str]) -> bool:
 
 
 class SpaceTimeView(View):
-    """Messages as arrows between hosts.
+    """A space-time diagram of messages between hosts.
 
     Args:
-        shown: what to draw, in order.
-        hosts: the lines, from left to right; none means in the order in which they appear.
-        title: the title, also for a screen reader.
+        shown: The entries to draw, in order.
+        hosts: The hosts from left to right; empty means in order of appearance.
+        title: The title, also used by screen readers.
 
     Raises:
-        ValueError: there is nothing to draw, or more than `ENTRIES_MAX`.
+        ValueError: There are no entries, or more than `ENTRIES_MAX`.
     """
 
     def __init__(
@@ -288,16 +288,16 @@ def spacetime(
     title: str = "Messages between hosts",
     **choice: Any,
 ) -> SpaceTimeView:
-    """The messages of a lab in `sim` as a space-time diagram.
+    """Return a space-time diagram of the messages of a lab in `sim`.
 
     Args:
-        lab: any lab.
-        hosts: nodes by handle or name, and "client"; the lines from left to right.
-        title: the title, also for a screen reader.
-        choice: what to show of the journal; see `entries`.
+        lab: Any lab.
+        hosts: The hosts from left to right: node handles, node names, or "client".
+        title: The title, also used by screen readers.
+        choice: Options that select journal entries; see `entries`.
 
     Raises:
-        ValueError: there is nothing to draw, or too much of it.
+        ValueError: There is nothing to draw, or too much.
     """
     names = [str(host) for host in hosts]
     return SpaceTimeView(entries(lab.journal, hosts=names, **choice), hosts=names, title=title)

@@ -1,13 +1,14 @@
-"""The view of a partition: who is on which side, what the reader predicts, and what happens.
+"""The network partition view: the reader assigns sides, predicts the result, and checks it.
 
-A reader puts every server, Sentinel and client on side A or side B, answers four questions, cuts
-the network, and heals it. `foretell` derives the right answers from the sides alone. What really
-happened comes from the lab: SENTINEL CKQUORUM on each side, the events of a failover, which clients
-were told OK at the end of the cut, and which of their writes are gone after the network has healed.
-The view shows both beside the reader's answers, and only after the reader has given them.
+The reader puts every server, Sentinel and client on side A or side B, answers four questions, cuts
+the network, and heals it. `expected_answers` derives the right answers from the sides alone. The
+actual outcome comes from the lab: SENTINEL CKQUORUM on each side, the failover events, which
+clients still got OK at the end of the cut, and which of their writes are missing after healing. The
+view shows both beside the reader's answers, but only once those are submitted.
 
-`PartitionWatch` is the logic, and `PartitionView` puts it into a notebook, with a toggle for each
-host. On a page the recording replays every partition that was tried, and takes the answers itself.
+`PartitionWatch` is the logic, and `PartitionView` shows it in a notebook, with a toggle for each
+host. On a page, the recording replays every partition that was tried and collects the answers
+itself.
 """
 
 from __future__ import annotations
@@ -43,24 +44,24 @@ QUESTIONS = {
 FRAMES_MAX = 200
 STEP_SECONDS = 1.0  # between two frames
 CUT_SECONDS = 10.0  # how long a cut lasts: time to notice, to vote, and to promote
-END_SECONDS = 2.0  # who was told OK in so many last seconds of it still is
+END_SECONDS = 2.0  # a client that got OK this close to the end of the cut counts as writing
 SETTLE_SECONDS = 90.0
-WRITE_RATE = 5.0  # writes a second of each client
+WRITE_RATE = 5.0  # writes per second of each client
 LOST_SHOWN = 30
 
 
-# -- what must come of it --------------------------------------------------------------------------
+# -- the expected outcome --------------------------------------------------------------------------
 
 
 @dataclass(frozen=True)
 class Side:
-    """Who is on one side.
+    """The hosts on one side of a partition.
 
     Attributes:
-        sentinels: how many.
-        replicas: how many.
-        has_master: the master is.
-        has_client: a client that writes is.
+        sentinels: The number of Sentinels.
+        replicas: The number of replicas.
+        has_master: Whether the master is on this side.
+        has_client: Whether a writing client is on this side.
     """
 
     sentinels: int
@@ -71,12 +72,12 @@ class Side:
 
 @dataclass(frozen=True)
 class Rules:
-    """What a partition is judged by.
+    """The settings that determine the outcome of a partition.
 
     Attributes:
-        voters: how many Sentinels there are in all.
-        quorum: how many have to agree that the master is down.
-        min_replicas: `min-replicas-to-write` of the servers.
+        voters: The total number of Sentinels.
+        quorum: The number of Sentinels that must agree that the master is down.
+        min_replicas: The servers' `min-replicas-to-write`.
     """
 
     voters: int
@@ -85,7 +86,7 @@ class Rules:
 
     @property
     def majority(self) -> int:
-        """How many Sentinels are more than half of them all."""
+        """The smallest number of Sentinels that is more than half of all of them."""
         return self.voters // 2 + 1
 
 
@@ -106,7 +107,7 @@ def fails_over(side: Side, rules: Rules) -> bool:
 
 
 def takes_writes(side: Side, rules: Rules) -> bool:
-    """Whether clients on a side still have writes acknowledged when all that can happen has."""
+    """Whether clients on a side get writes acknowledged once any failover has completed."""
     replicas = side.replicas
     if not side.has_master:
         if not fails_over(side, rules):
@@ -116,7 +117,7 @@ def takes_writes(side: Side, rules: Rules) -> bool:
 
 
 def foretell(a: Side, b: Side, rules: Rules) -> dict[str, str]:
-    """The answers to `QUESTIONS`, from who is on which side."""
+    """Derive the answers to `QUESTIONS` from the hosts on each side."""
     judges = {
         "quorum": has_quorum,
         "majority": has_majority,
@@ -129,26 +130,26 @@ def foretell(a: Side, b: Side, rules: Rules) -> dict[str, str]:
 
 
 def choice(*, in_a: bool, in_b: bool) -> str:
-    """What holds on which side, as one of `CHOICES`."""
+    """Return the entry of `CHOICES` that names the sides on which a condition holds."""
     return CHOICES[{(True, False): 0, (False, True): 1, (True, True): 2}.get((in_a, in_b), 3)]
 
 
-# -- what came of it -------------------------------------------------------------------------------
+# -- the actual outcome ----------------------------------------------------------------------------
 
 
 @dataclass
 class Round:
-    """One partition.
+    """One partition, with its expected, predicted and actual outcome.
 
     Attributes:
         sides: {host: "A" or "B"}.
-        master: who it is before the cut.
-        foretold: the answers to `QUESTIONS` by the rules.
-        answers: the reader's; None before they are given.
-        outcome: the lab's; None before the end of the cut.
-        said: what CKQUORUM answered on either side.
-        lost: the acknowledged writes that are gone, in words; None before it is healed.
-        total: how many of them there are.
+        master: The master before the cut.
+        foretold: The expected answers to `QUESTIONS`, derived from the rules.
+        answers: The reader's answers; None until they are submitted.
+        outcome: The answers observed in the lab; None until the end of the cut.
+        said: The CKQUORUM reply on each side.
+        lost: Descriptions of the lost acknowledged writes; None until the network is healed.
+        total: The total number of lost writes.
     """
 
     sides: dict[str, str]
@@ -162,19 +163,19 @@ class Round:
 
 
 class PartitionWatch(LabWatch):
-    """Puts hosts on sides, cuts, heals, and records what came of it.
+    """Assigns hosts to sides, cuts and heals the network, and records the outcome.
 
-    Two clients of its own write from the beginning, on hosts of theirs, `client-1` and `client-2`.
-    Whoever else is in the lab (the host "client") reaches everybody all the time.
+    It starts two writing clients on their own hosts, `client-1` and `client-2`. Any other host in
+    the lab (the host "client") can always reach every node.
 
     Args:
-        lab: with Sentinels; all is well in it.
+        lab: A healthy Sentinel lab.
 
     Attributes:
-        recorder: of what is seen.
-        rounds: the partitions so far; the last one may not be cut yet.
-        writers: the two clients.
-        changed: is called when something about a round has changed.
+        recorder: The recorder of the view's frames.
+        rounds: The partitions so far; the last one may not be cut yet.
+        writers: The two clients.
+        changed: Called whenever a round changes.
     """
 
     lab: SentinelLab
@@ -192,7 +193,7 @@ class PartitionWatch(LabWatch):
         self.rules = self._rules()
         self.rounds: list[Round] = []
         self.is_cut = False
-        self._known: set[str] = set()  # writes whose loss an earlier round has told of
+        self._known: set[str] = set()  # keys that an earlier round reported as lost
         self._cut_at = 0.0
         meta: dict[str, Json] = {
             "questions": [list(pair) for pair in QUESTIONS.items()],
@@ -214,10 +215,10 @@ class PartitionWatch(LabWatch):
 
     @scripted
     def put(self, side: str, *hosts: object) -> None:
-        """Put hosts on a side, before the answers are given.
+        """Put hosts on a side, before the answers are submitted.
 
         Raises:
-            ValueError: there is no such side or host, or it is too late for this partition.
+            ValueError: There is no such side or host, or the sides of this round are already fixed.
         """
         if side not in SIDES:
             raise ValueError(f"no side {side!r}: there are A and B")
@@ -238,10 +239,10 @@ class PartitionWatch(LabWatch):
 
     @scripted
     def answer(self, **answers: str) -> None:
-        """Commit to an answer to each of `QUESTIONS`.
+        """Submit an answer to each of `QUESTIONS`.
 
         Raises:
-            ValueError: one is missing or cannot be given, or they were given before.
+            ValueError: An answer is missing or invalid, or answers were already submitted.
         """
         last = self.rounds[-1]
         if last.answers is not None:
@@ -255,13 +256,13 @@ class PartitionWatch(LabWatch):
 
     @scripted
     def split(self, seconds: float = CUT_SECONDS) -> Round:
-        """Cut the sides off from each other, let time pass, and see what has come of it.
+        """Partition the network, advance time, and return the round with its outcome.
 
         Args:
-            seconds: of the lab's clock.
+            seconds: How long to wait, on the lab's clock.
 
         Raises:
-            ValueError: the network is cut already.
+            ValueError: The network is already cut.
         """
         if self.is_cut:
             raise refusal(ValueError("the network is cut already: heal it first"))
@@ -282,10 +283,10 @@ class PartitionWatch(LabWatch):
 
     @scripted
     def heal(self) -> None:
-        """Heal the network, wait until all is well, and look for writes that are gone.
+        """Heal the network, wait until the lab has recovered, and look for lost writes.
 
         Raises:
-            TimeoutError: it did not become well.
+            TimeoutError: The lab did not recover.
         """
         self.do(self.lab.heal)
         self.is_cut = False
@@ -304,23 +305,23 @@ class PartitionWatch(LabWatch):
         self._show()
 
     def let_pass(self, seconds: float) -> None:
-        """Let time pass on the lab's clock, with a frame a second."""
+        """Advance the lab's clock, recording one frame per second."""
         steps = max(1, round(seconds / STEP_SECONDS))
         for _ in range(steps):
             self.lab.run_for(seconds / steps)
             self.sample()
 
     def go_on_to(self, moment: float) -> None:
-        """Let time pass up to a moment of the lab's clock."""
+        """Advance the lab's clock to a given time."""
         if moment > self.lab.now:
             self.let_pass(moment - self.lab.now)
 
     def stop(self) -> None:
-        """Let the clients write no more."""
+        """Stop the writing clients."""
         for writer in self.writers.values():
             writer.stop()
 
-    # -- what is seen ------------------------------------------------------------------------------
+    # -- recording ---------------------------------------------------------------------------------
 
     def sample(self) -> None:
         """Record a frame now."""
@@ -334,7 +335,7 @@ class PartitionWatch(LabWatch):
                 "hosts": hosts,
             }
             last = self.recorder.last
-            # Who does not answer while the lab is closed has ended with it.
+            # If the lab was closed meanwhile, unresponsive nodes are not real failures.
             if not self.lab.closed and (last is None or last.state != state):
                 self.recorder.add(Frame(snapshot.time, state))
 
@@ -348,7 +349,7 @@ class PartitionWatch(LabWatch):
         return {"name": name, "kind": kind, "word": word, "tone": tone}
 
     def _show(self) -> None:
-        """Tell of the rounds as they are now, and of the moment."""
+        """Record the current rounds and a frame, and call `changed`."""
         rounds: list[Json] = [asdict(each) for each in self.rounds]
         self.recorder.set_meta(rounds=rounds)
         self.sample()
@@ -377,7 +378,7 @@ class PartitionWatch(LabWatch):
         )
 
     def _first_sides(self) -> dict[str, str]:
-        """The master, a Sentinel and a client alone: the partition that everybody should know."""
+        """Return the classic partition: the master, one Sentinel and one client on their own."""
         alone = {self.lab.master.name, self.lab.sentinels[0].name, "client-1"}
         return {host: "A" if host in alone else "B" for host in self.hosts}
 
@@ -415,7 +416,7 @@ class PartitionWatch(LabWatch):
         return {key: choice(in_a=a, in_b=b) for key, (a, b) in found.items()}
 
     def _quorum_on(self, side: str) -> str:
-        """What SENTINEL CKQUORUM says on a side; "" where there is no Sentinel to ask."""
+        """Return the SENTINEL CKQUORUM reply on a side, or "" if the side has no Sentinel."""
         for each in self.lab.sentinels:
             if self.rounds[-1].sides[each.name] == side:
                 client: Any = self.lab.sentinel_client(each, at=OBSERVER, decode_responses=True)
@@ -433,7 +434,7 @@ class PartitionWatch(LabWatch):
 
 
 def server_word(name: str, snapshot: SentinelSnapshot) -> tuple[str, str]:
-    """What a server is at this moment, and in which color."""
+    """Return a server's status text and its color."""
     node = snapshot.node(name)
     if not node.up:
         return "no answer", "red"
@@ -445,7 +446,7 @@ def server_word(name: str, snapshot: SentinelSnapshot) -> tuple[str, str]:
 
 
 def sentinel_word(opinion: Opinion) -> tuple[str, str]:
-    """What a Sentinel thinks at this moment, and in which color."""
+    """Return a Sentinel's status text and its color."""
     if not opinion.up:
         return "no answer", "red"
     down = "o_down" if opinion.o_down else "s_down" if opinion.s_down else "up"
@@ -455,7 +456,7 @@ def sentinel_word(opinion: Opinion) -> tuple[str, str]:
 
 
 def client_word(writer: Writer, now: float) -> tuple[str, str]:
-    """What became of a client's last write, and in which color."""
+    """Return the outcome of a client's last write as text, and its color."""
     ended = [each for each in writer.writes[-3:] if each.ended is not None]
     if not ended:
         return "has not written yet", "muted"
@@ -473,7 +474,7 @@ def client_word(writer: Writer, now: float) -> tuple[str, str]:
 
 
 class PartitionView(LabView):
-    """A toggle for each host, and what comes of the sides."""
+    """The partition exercise, with a toggle that assigns each host to a side."""
 
     watch: PartitionWatch
 
@@ -484,18 +485,18 @@ class PartitionView(LabView):
 
     @classmethod
     def of(cls, lab: Any) -> Self:
-        """The view of a lab, with a watch of its own."""
+        """Return a view of a lab, with its own watch."""
         return cls(lab)
 
     @classmethod
     def played(cls, told: Mapping[str, Any], time: float) -> PartitionView:
-        """The view that a script makes, up to a moment of the lab's clock."""
+        """Return the view that results from replaying a script up to a time of the lab's clock."""
         watch = PartitionWatch(lab_of(told))
         do_again(watch, told, time)
         return cls(watch.lab, watch)
 
     def rows(self) -> list[list[Control]]:
-        """A toggle for each host; cut and heal."""
+        """Return a toggle for each host, and the cut and heal buttons."""
         return [
             [self._toggle(host) for host in self.watch.hosts],
             [
@@ -505,7 +506,7 @@ class PartitionView(LabView):
         ]
 
     def receive(self, message: dict[str, Any]) -> None:
-        """Take the reader's answers from the drawing."""
+        """Submit the reader's answers from the drawing."""
         try:
             require_open(self.watch.lab)
             self.watch.answer(**message["answers"])
@@ -513,7 +514,7 @@ class PartitionView(LabView):
             self.tell(describe(error))
 
     def _pass_on(self) -> None:
-        """Tell those who look of the rounds; of frames they are told as they come."""
+        """Send the changed rounds to all front ends; frames are sent as they are recorded."""
         for channel in list(self.channels):
             channel.grow()
 
@@ -522,14 +523,14 @@ class PartitionView(LabView):
             if self.watch.rounds[-1].sides[host] == made.value:
                 return
             self.act(host, lambda: self.watch.put(made.value, host))
-            made.value = self.watch.rounds[-1].sides[host]  # where it was, if that was refused
+            made.value = self.watch.rounds[-1].sides[host]  # revert if the move was refused
 
         sides = self.watch.rounds[-1].sides
         made = Control("toggle", host, move, options=SIDES, value=sides[host])
         return made
 
     def _cut(self) -> None:
-        """A reader who cuts has answered before."""
+        """Cut the network, provided that the reader has answered the questions."""
         last = self.watch.rounds[-1]
         if last.answers is None or last.lost is not None:
             raise refusal(ValueError("first answer the questions under the two sides"))

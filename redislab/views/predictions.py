@@ -1,15 +1,16 @@
-"""Predictions: the reader commits to an answer before the run, and is told afterwards.
+"""Predictions: the reader commits to an answer before a run and sees the result afterward.
 
-In a notebook with a kernel the committed answer comes back to Python and `check` compares it.  On a
-page without one the same form runs in the browser, and the output of `check` waits for it there.
-Where nobody answers (a run by papermill), `check` says "not answered" and nothing fails.
+In a notebook with a kernel, the answer is sent to Python and `check` compares it. On a page without
+a kernel, the same form runs in the browser, and the output of `check` waits for it there. If there
+is no answer (in a run by papermill), `check` says "not answered" and nothing fails.
 
     guess = predict("How many bytes does PING take on the wire?", unit="bytes")
     ...
     check(guess, 14, why="*1, $4 and PING, each with its CRLF: 4 + 4 + 6 bytes.")
 
-The answer comes from the rule that the lesson teaches, never from what one run happened to do. What
-the run did goes into `seen`. The page shows it beside the answer and says so where the two differ.
+The right answer comes from the rule that the lesson teaches, never from what one run happened to
+do. The run's result goes into `seen`. The page shows it beside the answer and points out any
+difference.
 
     check(guess, "twice as many", why="...", seen=choices[ratio < 1.5])
 """
@@ -33,15 +34,14 @@ Answer: TypeAlias = str | float
 Outcome = Literal["right", "wrong", "not answered"]
 
 APART = "One run is one sample, and a busy machine can spoil it. Run the cells again."
-"""Why a run may differ from the rule, where a lesson gives no reason of its own."""
+"""The default explanation for a run that differs from the rule."""
 
 
 @dataclass(frozen=True)
 class Question:
-    """What is asked: one of `choices`, or a number in `unit` when there are none.
+    """A multiple-choice question, or a numeric question in `unit` if there are no `choices`.
 
-    A number counts as right within `tolerance` of the answer, as a share of it (0.5: up to half
-    of it more or less).
+    A number is right if it is within the relative `tolerance` of the answer (0.5 means ±50%).
     """
 
     text: str
@@ -50,7 +50,7 @@ class Question:
     tolerance: float = 0.0
 
     def accept(self, answer: Answer) -> Answer:
-        """The answer as it will be compared; raises ValueError for one that cannot be given."""
+        """Normalize an answer for comparison; raise ValueError if it is invalid."""
         if self.choices:
             if answer not in self.choices:
                 error = ValueError(f"{answer!r} is none of the choices {self.choices}")
@@ -62,7 +62,7 @@ class Question:
             raise refusal(ValueError(f"{answer!r} is not a number")) from None
 
     def judge(self, guess: Answer | None, answer: Answer) -> Outcome:
-        """Compare a guess with the answer; None is a reader who did not guess."""
+        """Compare a guess with the answer; a guess of None means that the reader did not answer."""
         if guess is None:
             return "not answered"
         return "right" if self.matches(guess, self.accept(answer)) else "wrong"
@@ -74,7 +74,7 @@ class Question:
         return abs(float(guess) - truth) <= abs(truth) * self.tolerance
 
     def show(self, answer: Answer) -> str:
-        """An answer in words."""
+        """Format an answer for display, with its unit."""
         if isinstance(answer, str):
             return answer
         number = f"{answer:,.0f}" if float(answer).is_integer() else f"{answer:,.4g}"
@@ -83,9 +83,9 @@ class Question:
 
 @dataclass(frozen=True)
 class Verdict:
-    """How a prediction turned out; displays itself.
+    """The displayable result of a prediction.
 
-    `seen` is what the run itself gave, and `apart` says why that may differ from the answer.
+    `seen` is the result of the actual run, and `apart` explains why it may differ from the answer.
     """
 
     question: Question
@@ -98,12 +98,12 @@ class Verdict:
 
     @property
     def agrees(self) -> bool:
-        """Whether the run gave the answer that the rule gives; true where no run is told of."""
+        """Whether the run's result matches the answer; true if no result was given."""
         return self.seen is None or self.question.matches(self.seen, self.answer)
 
     @property
     def run(self) -> str:
-        """What the run gave, in words; "" where none is told of."""
+        """A sentence about the run's result; "" if no result was given."""
         if self.seen is None:
             return ""
         if self.agrees:
@@ -121,7 +121,7 @@ class Verdict:
 
     @property
     def recording(self) -> Recording:
-        """The verdict for a page; one that waits for the page's reader if nobody answered."""
+        """The verdict as a recording; if unanswered, it waits for the reader of the page."""
         meta = _meta(self.question, self.guess)
         meta |= {
             "answer": self.answer,
@@ -154,7 +154,7 @@ class Prediction(View):
         )
 
     def commit(self, guess: Answer) -> None:
-        """Answer.  Raises ValueError for an answer that cannot be given or for a second one."""
+        """Submit the answer; raise ValueError if it is invalid or the second one."""
         if self.guess is not None:
             raise refusal(ValueError(f"already answered: {self.question.show(self.guess)}"))
         accepted = self.question.accept(guess)
@@ -164,14 +164,14 @@ class Prediction(View):
         self.recorder.set_meta(guess=self.guess)
 
     def receive(self, message: dict[str, Any]) -> None:
-        """Take the reader's answer from the form."""
+        """Submit the reader's answer from the form."""
         try:
             self.commit(message["guess"])
         except ValueError as error:
             self.tell(describe(error))
 
     def text(self) -> str:
-        """The question and its choices, for a terminal."""
+        """Return the question and its choices, for a terminal."""
         lines = [self.question.text, *(f"  - {choice}" for choice in self.question.choices)]
         return "\n".join(lines)
 
@@ -183,9 +183,9 @@ def predict(
     unit: str = "",
     tolerance: float = 0.0,
 ) -> Prediction:
-    """Ask the reader: one of `choices`, or a number in `unit` right within `tolerance` (a share).
+    """Ask the reader for one of `choices`, or a number in `unit` within a relative `tolerance`.
 
-    Raises ValueError for a single choice, for a choice named twice and for a negative tolerance.
+    Raises ValueError for a single choice, duplicate choices, or a negative tolerance.
     """
     if len(choices) == 1 or len(set(choices)) != len(choices):
         raise ValueError("give at least two different choices, or none if the answer is a number")
@@ -202,17 +202,17 @@ def check(
     seen: Answer | None = None,
     apart: str = APART,
 ) -> Verdict:
-    """Tell the reader how the prediction turned out, and why it is so.
+    """Show the reader whether the prediction was right, and why.
 
     Args:
-        prediction: what `predict` returned.
-        answer: the right answer, by the rule that the lesson teaches.
-        why: the reason, in a sentence or two.
-        seen: the answer that the run on the page gave. The page says so where it differs.
-        apart: why a run may differ.
+        prediction: The result of `predict`.
+        answer: The right answer, according to the rule that the lesson teaches.
+        why: The reason, in a sentence or two.
+        seen: The result of the run on the page. The page points out if it differs.
+        apart: An explanation of why a run may differ.
 
     Raises:
-        ValueError: for an answer that is none of the choices.
+        ValueError: The answer is not one of the choices.
     """
     question = prediction.question
     truth = question.accept(answer)
@@ -222,7 +222,7 @@ def check(
 
 
 def _of_one(unit: str) -> str:
-    """Return a unit as it stands behind 1: "byte" for "bytes". Short ones, such as ms, stay."""
+    """Return the singular of a unit: "byte" for "bytes". Short units, such as ms, are unchanged."""
     thing, space, rest = unit.partition(" ")
     return (thing[:-1] if thing.endswith("s") and len(thing) > 3 else thing) + space + rest
 

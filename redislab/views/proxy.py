@@ -1,10 +1,10 @@
-"""The view of proxies and their shards: what goes where, who is ejected, what the clients see.
+"""The twemproxy view: request routing, ejected shards, and the results that clients see.
 
-`ProxyWatch` is the logic: it takes snapshots of a `RingLab`, turns them into frames of a recording,
-and does what the buttons do, all through the lab; so it works wherever the lab does and on real
-programs. Above are clients, proxies and shards, with the requests a second that the proxies'
-statistics tell; below, on one time axis, the faults, each shard's requests with the times in which
-it was ejected, and what the clients saw. `ProxyView` puts it into a notebook, with buttons.
+`ProxyWatch` is the logic. It turns snapshots of a `RingLab` into the frames of a recording and
+performs the buttons' actions, all through the lab, so it works in every world, including with the
+real programs. The top of the drawing shows clients, proxies and shards, with request rates from the
+proxies' statistics. Below, one time axis shows the faults, each shard's requests and ejections, and
+the clients' results. `ProxyView` shows it in a notebook, with buttons.
 """
 
 from __future__ import annotations
@@ -27,22 +27,22 @@ from redislab.views.recording import TIME_DIGITS, Frame, Json, Recorder, Recordi
 from redislab.views.scenarios import ScenarioView, ScenarioWatch
 
 FRAMES_MAX = 240  # a frame of one proxy and three shards is about 900 bytes of JSON
-RATE_SECONDS = 1.0  # over which requests a second are counted: statistics come in steps
-BUCKET_SECONDS = 0.25  # what a client saw is counted by
-LOAD_RATE = 50.0  # requests a second, of the client that the button starts
+RATE_SECONDS = 1.0  # the window for request rates, because statistics update in steps
+BUCKET_SECONDS = 0.25  # the width of the time buckets for client results
+LOAD_RATE = 50.0  # requests per second of the client that the button starts
 LOAD_KEYS = 1000
 
 
 @dataclass(slots=True)
 class Tally:
-    """What a client has seen so far, counted.
+    """Counts of one client's request outcomes, in time buckets.
 
     Attributes:
-        load: the client.
-        taken: how many of its requests were looked at.
-        waiting: those of them that had not ended.
-        buckets: by number of the bucket, how often which end was seen; "" is an answer.
-        missed: likewise, how many of the answers were that there is no value.
+        load: The client.
+        taken: The number of its requests that have been examined.
+        waiting: The examined requests that had not finished yet.
+        buckets: The count of each error text, by bucket number; "" counts successful replies.
+        missed: The number of replies that were cache misses, by bucket number.
     """
 
     load: Load
@@ -52,7 +52,7 @@ class Tally:
     missed: Counter[int] = field(default_factory=Counter)
 
     def count(self) -> None:
-        """Take in what has ended since the last time."""
+        """Count the requests that have finished since the last call."""
         fresh = [*self.waiting, *self.load.requests[self.taken :]]
         self.taken = len(self.load.requests)
         self.waiting = [each for each in fresh if each.ended is None]
@@ -63,18 +63,18 @@ class Tally:
                 self.missed[number] += each.ok and each.hit is False
 
     def total(self) -> Counter[str]:
-        """How often which end was seen in all."""
+        """Return the count of each outcome over all buckets."""
         return sum(self.buckets.values(), Counter())
 
 
 class ProxyWatch(ScenarioWatch[RingLab]):
-    """Watches proxies and shards.
+    """Records frames of proxies and shards, and performs the actions of the view's buttons.
 
     Args:
-        lab: which.
+        lab: The lab to watch.
 
     Attributes:
-        title: of the recording.
+        title: The title of the recording.
     """
 
     title = "Clients, proxies and shards"
@@ -102,34 +102,35 @@ class ProxyWatch(ScenarioWatch[RingLab]):
             self.add(self.recorder, Frame(round(snapshot.time, TIME_DIGITS), state))
 
     def step(self, seconds: float) -> None:
-        """Let time pass until the next frame.
+        """Advance time to the next frame.
 
-        For that the proxies are asked. They tell of each shard when it was ejected last, and it
-        cannot be so twice within the retry timeout: only in a longer step the lab asks meanwhile.
+        Each frame queries the proxies, which report when each shard was last ejected. A shard
+        cannot be ejected twice within the retry timeout, so the lab only has to poll during longer
+        steps.
         """
         is_short = seconds * 1000 < self.lab.pool.server_retry_timeout_ms
         (self.lab.run_silently if is_short else self.lab.run_for)(seconds)
 
     def start_load(self, rate: float = LOAD_RATE, kind: Kind = "set") -> Load:
-        """Start a client that asks `rate` times a second, as `RingLab.load` has it."""
+        """Start a client that sends `rate` requests per second; see `RingLab.load`."""
         self.sample()
-        # Readers ask for some keys much more often, so that a cache gets warm while one looks.
+        # Reads are skewed toward a few keys, so that a cache warms up while the reader watches.
         load = self.lab.load(kind, rate=rate, keys=LOAD_KEYS, zipf=0.0 if kind == "set" else 1.0)
         self.sample()
         return load
 
     def add_shard(self) -> None:
-        """Start one more shard, and tell the proxies."""
+        """Start another shard and add it to the proxies' configuration."""
         self.do(self.lab.add_shard)
 
     def remove_shard(self, shard: str) -> None:
-        """Tell the proxies that there is a shard less, and stop it."""
+        """Remove a shard from the proxies' configuration and stop it."""
         self.do(lambda: self.lab.remove_shard(shard))
 
-    # -- inside ----------------------------------------------------------------------------------
+    # -- internals -------------------------------------------------------------------------------
 
     def _count(self) -> None:
-        """Bring up to date what the clients saw, and what was done."""
+        """Update the clients' outcome counts and store them in the recording's metadata."""
         for load in self.lab.loads:
             self._tallies.setdefault(load.name, Tally(load)).count()
         totals = [tally.total() for tally in self._tallies.values()]
@@ -141,14 +142,14 @@ class ProxyWatch(ScenarioWatch[RingLab]):
         self.recorder.set_meta(loads=loads, errors=[without_class_name(each) for each in errors])
 
     def again(self, action: Action) -> None:
-        """Do what was done; the proxies' answers are what rates are counted from."""
+        """Replay a recorded action, using recorded proxy queries to update the request rates."""
         if action.do == "ask":
             self._rates(self.lab.now, self.lab.ask())
         else:
             super().again(action)
 
     def _rates(self, now: float, proxies: Iterable[ProxyState]) -> dict[tuple[str, str], float]:
-        """Requests a second from each proxy to each shard, over the last second."""
+        """Return the requests per second from each proxy to each shard, over the last second."""
         counts = {
             (proxy.name, server.name): server.requests
             for proxy in proxies
@@ -161,7 +162,7 @@ class ProxyWatch(ScenarioWatch[RingLab]):
         span = now - since
         if span <= 0:
             return dict.fromkeys(counts, 0.0)
-        # One that was started again counts from zero.
+        # A restarted proxy counts from zero again.
         return {
             pair: max(0, count - before.get(pair, count)) / span for pair, count in counts.items()
         }
@@ -206,7 +207,7 @@ class ProxyWatch(ScenarioWatch[RingLab]):
 
 
 def _state_of(node: Any) -> str:
-    """How a node is; "silent" if it runs and does not answer."""
+    """Return a node's process state, or "silent" if it is running but does not answer."""
     return "silent" if node.state == "running" and not node.up else str(node.state)
 
 
@@ -215,7 +216,7 @@ def _sum(rates: Mapping[tuple[str, str], float], side: int, name: str) -> float:
 
 
 def _buckets(tally: Tally, errors: Sequence[str]) -> list[Json]:
-    """[number, answers, [[number of the error, how often]], answers without a value], in order."""
+    """Return [bucket, replies, [[error index, count]], cache misses] for each bucket, in order."""
     return [
         [
             at,
@@ -228,13 +229,13 @@ def _buckets(tally: Tally, errors: Sequence[str]) -> list[Json]:
 
 
 class ProxyView(ScenarioView[RingLab]):
-    """Clients, proxies and shards, and what happened on one time axis."""
+    """A view of clients, proxies and shards, with a timeline of events."""
 
     watch: ProxyWatch
     watched_by: ClassVar[type[Any]] = ProxyWatch
 
     def rows(self) -> list[list[Control]]:
-        """Controls for a node, for a link, for time, for clients."""
+        """Return the controls for nodes, links, time and clients."""
         kinds = [("writes", "set"), ("reads", "get"), ("uses a cache", "cache")]
         return [
             [
@@ -270,7 +271,7 @@ class ProxyView(ScenarioView[RingLab]):
         self.offer()
 
     def receive(self, message: dict[str, Any]) -> None:
-        """What was pressed may have come since the buttons were made."""
+        """Refresh the selectors first, because the clicked node may be newer than their options."""
         self.offer()
         super().receive(message)
 
@@ -279,7 +280,7 @@ class ProxyView(ScenarioView[RingLab]):
         return [each.name for each in (*lab.shards, *lab.proxies)]
 
     def _links(self) -> list[str]:
-        """Those on which something goes: shards say nothing to each other."""
+        """Return the links that carry traffic; shards never talk to each other."""
         lab = self.watch.lab
         links = [f"{proxy.name} - {shard.name}" for proxy in lab.proxies for shard in lab.shards]
         return links + [f"client - {proxy.name}" for proxy in lab.proxies]

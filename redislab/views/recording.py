@@ -1,11 +1,11 @@
-"""Recordings: what a reader saw of one run, as plain data.
+"""Recordings: the frames and events of one run, as plain data.
 
 A recording is a list of frames (a time and the state that a view draws at that time) and a list of
-events (what happened, where, when).  It is what a static page replays and what a live widget grows
-while a lab runs, so both show the same thing.  Nothing here knows how a view looks, and nothing
-here needs a notebook: the module is plain Python and runs in a browser as well.
+events (what happened, where and when). A static page replays it and a live widget extends it while
+a lab runs, so both show the same thing. This module knows nothing about how a view looks and needs
+no notebook: it is plain Python and also runs in a browser.
 
-Times are seconds since the lab began, on the lab's own clock: virtual seconds in `sim`, real ones
+Times are seconds since the lab started, on the lab's own clock: virtual seconds in `sim`, real ones
 in `live` and `redis`.
 """
 
@@ -29,7 +29,7 @@ FRAMES_MAX = 600  # about 100 kB of JSON for a server view
 
 @dataclass(frozen=True)
 class Frame:
-    """The state at one event.  `time` in seconds; `state` is what the view's kind draws."""
+    """The `state` that a view draws at one `time`, in seconds."""
 
     time: float
     state: Mapping[str, Json]
@@ -37,10 +37,10 @@ class Frame:
 
 @dataclass(frozen=True)
 class Recording:
-    """A run as a view shows it.
+    """The frames, events and metadata of one run, as a view shows it.
 
-    `kind` names the drawing ("server", "wire", "benchmark" ...), `title` is also the accessible
-    name of the view, `meta` holds what does not change over the run.
+    `kind` names the drawing ("server", "wire", "benchmark" ...), `title` is also the view's
+    accessible name, and `meta` holds the data that applies to the whole run.
     """
 
     kind: str
@@ -51,11 +51,11 @@ class Recording:
 
     @property
     def seconds(self) -> float:
-        """From the first frame to the last, in seconds."""
+        """The duration from the first frame to the last, in seconds."""
         return self.frames[-1].time - self.frames[0].time if self.frames else 0.0
 
     def to_plain(self) -> dict[str, Json]:
-        """The recording as dicts, lists and scalars, ready for JSON."""
+        """Return the recording as dicts, lists and scalars, ready for JSON."""
         plain: dict[str, Json] = {
             "version": FORMAT_VERSION,
             "kind": self.kind,
@@ -67,9 +67,9 @@ class Recording:
         return plain
 
     def to_json(self) -> str:
-        """One line of JSON; the same recording gives the same text in any process.
+        """Serialize the recording to one line of JSON, identically in every process.
 
-        Raises ValueError for NaN and infinities, which JSON does not have.
+        Raises ValueError for NaN and infinities, which JSON cannot represent.
         """
         return json.dumps(
             self.to_plain(),
@@ -104,12 +104,12 @@ class Recording:
 
 
 def frame_to_plain(frame: Frame) -> dict[str, Json]:
-    """Return the frame as it stands in a recording's JSON."""
+    """Return a frame as JSON data."""
     return {"time": round(frame.time, TIME_DIGITS), "state": dict(frame.state)}
 
 
 def event_to_plain(event: Event) -> dict[str, Json]:
-    """Return the event as it stands in a recording's JSON."""
+    """Return an event as JSON data."""
     return {
         "time": round(event.time, TIME_DIGITS),
         "node": str(event.node),
@@ -119,12 +119,12 @@ def event_to_plain(event: Event) -> dict[str, Json]:
 
 
 class Recorder:
-    """Grows a recording frame by frame while a lab runs.
+    """Builds a recording frame by frame while a lab runs.
 
-    `sample` returns the state to record now, `now` the lab's time in seconds.  At most `frames_max`
-    frames are kept: when there are more, every second one is dropped, so that a long run keeps
-    its whole length at half the detail instead of losing its beginning.  `late_meta` makes the part
-    of `meta` that takes long and is wanted only with a whole recording.
+    `sample` returns the current state, and `now` returns the lab's time in seconds. At most
+    `frames_max` frames are kept: beyond that, every second frame is dropped, so that a long run
+    keeps its full length at half the detail instead of losing its beginning. `late_meta` computes
+    the expensive part of `meta`, which is needed only for a complete recording.
     """
 
     def __init__(
@@ -148,13 +148,13 @@ class Recorder:
         self._frames_max = frames_max
         self._frames: list[Frame] = []
         self._events: list[Event] = []
-        self._given: list[Event] = []  # by the lab, with all digits of their times
+        self._given: list[Event] = []  # as received, with unrounded times
         self._listeners: list[Callable[[Frame], Any]] = []
         self._late_meta = late_meta
-        self.revision = 0  # grows with every frame and event: "has anything changed?"
+        self.revision = 0  # incremented on every change
 
     def sample(self) -> Frame:
-        """Record the state as it is now and return the frame."""
+        """Record the current state and return the frame."""
         frame = Frame(round(self._now(), TIME_DIGITS), dict(self._sample()))
         self.add(frame)
         return frame
@@ -166,7 +166,7 @@ class Recorder:
         self._frames.append(frame)
         if len(self._frames) > self._frames_max:
             self._frames = [*self._frames[:-1:2], self._frames[-1]]
-            opens = self._meta.get("open")  # the place of a frame, where a page opens
+            opens = self._meta.get("open")  # the index of the frame at which a page opens
             if isinstance(opens, int):
                 self._meta["open"] = opens // 2
         self.revision += 1
@@ -174,7 +174,7 @@ class Recorder:
             listener(frame)
 
     def note(self, node: str, kind: str, detail: str = "", *, time: float | None = None) -> Event:
-        """Record that something happened, now unless a time is given."""
+        """Record an event, at the current time unless `time` is given."""
         at = self._now() if time is None else time
         event = Event(round(at, TIME_DIGITS), node, kind, detail)
         self._events.append(event)
@@ -182,7 +182,7 @@ class Recorder:
         return event
 
     def take_events(self, events: Iterable[Event]) -> None:
-        """Make the lab's events this recording's events (a lab hands out its whole list)."""
+        """Set the recording's events from the lab's complete event list."""
         given = list(events)
         if given == self._given:
             return
@@ -194,7 +194,7 @@ class Recorder:
         self.revision += 1
 
     def set_meta(self, **changes: Json) -> None:
-        """Change what holds for the whole recording."""
+        """Update the metadata of the recording."""
         if any(name not in self._meta or self._meta[name] != changes[name] for name in changes):
             self._meta |= changes
             self.revision += 1
@@ -204,7 +204,7 @@ class Recorder:
         self._listeners.append(listener)
 
     def forget(self, listener: Callable[[Frame], Any]) -> None:
-        """Call a listener no more."""
+        """Unregister a listener."""
         self._listeners.remove(listener)
 
     @property
@@ -219,7 +219,7 @@ class Recorder:
 
     @property
     def meta(self) -> Mapping[str, Json]:
-        """What holds for the whole recording."""
+        """The metadata that applies to the whole recording."""
         return dict(self._meta)
 
     @property
@@ -229,10 +229,10 @@ class Recorder:
         return Recording(self._kind, self._title, tuple(self._frames), tuple(self._events), meta)
 
     def go_on(self, recording: Recording, until: float) -> None:
-        """Begin with what another recording has up to a time, in seconds.
+        """Start with another recording's frames and events up to a time, in seconds.
 
         Raises:
-            ValueError: something is recorded already.
+            ValueError: This recorder already has frames.
         """
         if self._frames:
             raise ValueError("this recording has begun already")

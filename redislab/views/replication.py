@@ -1,11 +1,11 @@
-"""The views of a master and its replicas: who follows whom, and what the backlog still holds.
+"""The replication views: the topology of a master and its replicas, and the backlog.
 
-`ReplicationWatch` is the logic: it takes snapshots of a `ReplicationLab`, turns them into frames of
-two recordings, and does what the buttons do, all through the lab; so it works wherever the lab does
-and on real Redis. `TopologyView` and `BacklogView` put the two into a notebook, with the same
-buttons. What is shown are the fields of INFO's replication section.
+`ReplicationWatch` is the logic. It turns snapshots of a `ReplicationLab` into the frames of two
+recordings and performs the buttons' actions, all through the lab, so it works in every world,
+including real Redis. `TopologyView` and `BacklogView` show the two recordings in a notebook, with
+the same buttons. The values come from the replication section of INFO.
 
-A node that does not answer is shown with the last that it said of itself.
+A node that does not answer is shown with its last reported state.
 """
 
 from __future__ import annotations
@@ -27,28 +27,28 @@ from redislab.views.recording import Frame, Json, Recorder, Recording
 from redislab.views.scenarios import ScenarioView, ScenarioWatch
 from redislab.worlds.base import CLIENT
 
-FRAMES_MAX = 300  # of one recording: a frame of four nodes is about 600 bytes of JSON
-KEYS_AT_ONCE = 1000  # what the button writes
-WRITE_RATES = (0, 1_000, 10_000, 50_000, 100_000, 500_000)  # bytes a second, on the slider
-WRITE_RATE = 50_000  # where the slider begins
+FRAMES_MAX = 300  # per recording: a frame of four nodes is about 600 bytes of JSON
+KEYS_AT_ONCE = 1000  # written by the button
+WRITE_RATES = (0, 1_000, 10_000, 50_000, 100_000, 500_000)  # bytes per second, on the slider
+WRITE_RATE = 50_000  # the slider's initial value
 WRITES = "writes"  # the slider's label
 
 
 @dataclass(frozen=True)
 class NodeState:
-    """One node in one frame.
+    """The replication state of one node in one frame.
 
     Attributes:
-        name: its name in the lab.
-        state: what the lab did to it: "running", "paused", "killed" ...
+        name: The node's name in the lab.
+        state: The process state: "running", "paused", "killed" ...
         role: "master" or "replica".
-        offset: of the stream, in bytes: written by a master, taken in by a replica.
-        keys: in all databases.
-        follows: the name of a replica's master; "" for a master.
-        link: "up" or "down", as the replica says; "" for a master.
-        syncing: it is receiving the whole data set.
-        behind: bytes that its master has written and it has not; None where that is not known.
-        lag: seconds since its master heard from it; None if the master does not list it.
+        offset: The replication offset in bytes: written by a master, or received by a replica.
+        keys: The number of keys in all databases.
+        follows: The name of a replica's master; "" for a master.
+        link: "up" or "down", as the replica reports it; "" for a master.
+        syncing: Whether a full resync is in progress.
+        behind: The number of bytes that it lags behind its master; None if unknown.
+        lag: Seconds since its master last heard from it; None if the master does not list it.
     """
 
     name: str
@@ -65,15 +65,15 @@ class NodeState:
 
 @dataclass(frozen=True)
 class RingPlace:
-    """A replica's place on the ring of the backlog.
+    """A replica's position in the circular replication backlog.
 
     Attributes:
-        name: its name.
-        offset: the last byte of the stream that it has.
-        connected: its master lists it.
-        cut: something is cut between it and the master.
-        room: bytes that may still be written before the byte that it needs next is overwritten;
-            negative if it is, by that many bytes.
+        name: The replica's name.
+        offset: The offset of the last byte that it has received.
+        connected: Whether its master lists it.
+        cut: Whether the link between it and the master is cut.
+        room: The number of bytes that can be written before the next byte it needs is overwritten;
+            negative once that has happened.
     """
 
     name: str
@@ -85,16 +85,16 @@ class RingPlace:
 
 @dataclass(frozen=True)
 class RingState:
-    """A master's backlog in one frame.
+    """A master's replication backlog in one frame.
 
     Attributes:
-        master: whose it is; "" if there is no master.
-        active: whether there is a backlog yet.
-        size: bytes that it can hold.
-        first: offset of the oldest byte in it.
-        length: bytes in it.
-        offset: of the last byte written to the stream.
-        replicas: who follows this master.
+        master: The master's name; "" if there is no master.
+        active: Whether the backlog exists yet.
+        size: The capacity in bytes.
+        first: The offset of the oldest byte in the backlog.
+        length: The number of bytes in the backlog.
+        offset: The offset of the last byte written to the stream.
+        replicas: The positions of this master's replicas.
     """
 
     master: str = ""
@@ -109,7 +109,7 @@ class RingState:
 def node_states(
     snapshot: ReplicationSnapshot | SentinelSnapshot, before: Mapping[str, NodeState]
 ) -> tuple[NodeState, ...]:
-    """The nodes of a snapshot; `before` tells what those said last that do not answer now."""
+    """Return the node states of a snapshot; unresponsive nodes keep their state in `before`."""
     followers = {each.name: each for each in snapshot.followers}
     known = {
         node.name: _node_state(node, followers.get(node.name), before.get(node.name))
@@ -147,17 +147,17 @@ def _node_state(
 
 
 def _behind(replica: NodeState, master: NodeState | None) -> int | None:
-    """How far behind a replica that does not answer is: its master may have gone on."""
+    """Return the lag in bytes of an unresponsive replica, whose master may have advanced."""
     if master is None or master.state != "running" or replica.state not in {"paused", "silent"}:
         return None
     return max(0, master.offset - replica.offset)
 
 
 def ring_state(snapshot: ReplicationSnapshot, nodes: Iterable[NodeState]) -> RingState:
-    """The backlog of the snapshot's master, and where its replicas are on it.
+    """Return the backlog of the snapshot's master, with the positions of its replicas.
 
-    A replica goes on without a full resynchronization while the byte after its last one is in the
-    backlog, or the next to come (`masterTryPartialResynchronization` in Redis).
+    A replica can continue without a full resync as long as the byte after its last one is in the
+    backlog or is the next to be written (`masterTryPartialResynchronization` in Redis).
     """
     if not snapshot.master:
         return RingState()
@@ -182,11 +182,11 @@ def ring_state(snapshot: ReplicationSnapshot, nodes: Iterable[NodeState]) -> Rin
 
 
 class ReplicationWatch(ScenarioWatch[ReplicationLab]):
-    """Watches a lab and does what the buttons of its views say.
+    """Records frames of a replication lab and performs the actions of its views' buttons.
 
     Attributes:
-        topology: the recorder of who follows whom.
-        backlog: the recorder of the ring.
+        topology: The recorder of the replication topology.
+        backlog: The recorder of the backlog.
     """
 
     def __init__(self, lab: ReplicationLab) -> None:
@@ -194,7 +194,7 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
         self._nodes: dict[str, NodeState] = {}
         self._ring = RingState()
         self._state: dict[str, Json] = {}
-        self._number = 0  # of keys written by the button
+        self._number = 0  # by the button
         self.topology = self._recorder("replication", "A master and its replicas")
         self.backlog = self._recorder("backlog", "The replication backlog of the master")
 
@@ -216,11 +216,11 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
             self.add(self.backlog, Frame(time, asdict(self._ring)))
 
     def recorder_of(self, kind: str) -> Recorder:
-        """The one of the ring, or of who follows whom."""
+        """Return the backlog recorder for kind "backlog", and the topology recorder otherwise."""
         return self.backlog if kind == "backlog" else self.topology
 
     def remember(self, state: Mapping[str, Json]) -> None:
-        """Know again what servers have said that do not answer now; go on after their keys."""
+        """Restore the last known node states from a frame, and continue the key numbering."""
         told: Any = state.get("nodes", ())
         self._nodes = {each["name"]: NodeState(**each) for each in told}
         self._number = max((each.keys for each in self._nodes.values()), default=0)
@@ -241,7 +241,7 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
     def write_keys(self, count: int = KEYS_AT_ONCE, size: int = 100) -> None:
         """SET `count` new keys with values of `size` bytes on the master.
 
-        Raises what redis-py raises when the master does not answer.
+        Raises redis-py's exceptions if the master does not answer.
         """
         pipeline = self.lab.client().pipeline(transaction=False)
         for _ in range(count):
@@ -251,12 +251,12 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
         self.sample()
 
     def run_for(self, seconds: float, bytes_per_second: float = 0.0, **options: Any) -> None:
-        """Let time pass, with a client that writes at this rate, recording as it does.
+        """Advance time while a client writes at the given rate, recording frames.
 
         Args:
-            seconds: how long, on the lab's clock.
-            bytes_per_second: of the replication stream; 0 for no writes.
-            options: further ones of `ReplicationLab.write_for`.
+            seconds: The duration, on the lab's clock.
+            bytes_per_second: The rate of the replication stream; 0 for no writes.
+            options: Further arguments for `ReplicationLab.write_for`.
         """
         if bytes_per_second:
             gap = max(SAMPLE_SECONDS, seconds / SAMPLES_MAX)
@@ -267,7 +267,7 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
             return
         self.let_pass(seconds)
 
-    # -- inside ------------------------------------------------------------------------------------
+    # -- internals ---------------------------------------------------------------------------------
 
     def _recorder(self, kind: str, title: str) -> Recorder:
         return Recorder(
@@ -281,20 +281,20 @@ class ReplicationWatch(ScenarioWatch[ReplicationLab]):
         )
 
     def _sample_after(self, gap: float) -> None:
-        """Record a frame if the last one is so long ago."""
+        """Record a frame if the last one is at least `gap` seconds old."""
         last = self.topology.last
         if last is None or self.lab.now - last.time >= gap - 1e-6:
             self.sample()
 
 
 class _ReplicationView(ScenarioView[ReplicationLab]):
-    """A view of a watch, with its buttons."""
+    """The base class of the topology and backlog views, with their shared buttons."""
 
     watch: ReplicationWatch
     watched_by = ReplicationWatch
 
     def rows(self) -> list[list[Control]]:
-        """Controls for a node, for a link, for writes and time."""
+        """Return the controls for nodes, links, writes and time."""
         rates = [(f"{rate // 1000} kB/s", rate) for rate in WRITE_RATES]
         return [
             self.node_row(),
@@ -315,7 +315,7 @@ class _ReplicationView(ScenarioView[ReplicationLab]):
         self._pass(seconds, self.watch.run_for, self.watch.let_pass)
 
     def pass_time(self, seconds: float) -> None:
-        """Let a short time pass, writing."""
+        """Advance by one playback step, writing at the slider's rate."""
         watch = self.watch
         watch.tick(seconds, lambda span: self._pass(span, watch.lab.write_for, watch.step))
 
@@ -325,7 +325,7 @@ class _ReplicationView(ScenarioView[ReplicationLab]):
         write: Callable[[float, float], object],
         wait: Callable[[float], object],
     ) -> None:
-        """Let time pass with writes at the slider's rate, or without them if they fail."""
+        """Advance time with writes at the slider's rate, or without them if they fail."""
         rate = float(self.panel[WRITES].value)
         ends = self.lab.now + seconds
         problem = ""
@@ -338,19 +338,19 @@ class _ReplicationView(ScenarioView[ReplicationLab]):
             except Exception as error:
                 problem = describe(error)
                 wait(max(0.0, ends - self.lab.now))
-        # The answer to a button is more recent news than this, and stays.
+        # Do not overwrite an error from a button, which is more recent.
         if self.panel.complaint[0] in {"", WRITES}:
             self.panel.complain(WRITES if problem else "", problem)
 
 
 class TopologyView(_ReplicationView):
-    """Who follows whom, how far behind, and what the network does to them."""
+    """A view of the replication topology, with each replica's lag and the network faults."""
 
     kind = "replication"
 
 
 class BacklogView(_ReplicationView):
-    """The backlog as a ring, with everyone's place on it."""
+    """A view of the backlog as a circular buffer, with each replica's position."""
 
     kind = "backlog"
 

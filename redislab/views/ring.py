@@ -1,9 +1,9 @@
-"""The view of a hash ring: nodes come and go, and beside it keys move under modulo hashing as well.
+"""The hash ring view: compare consistent hashing with modulo hashing as nodes change.
 
-`RingView` has a `Ring`, puts another one in its place as its reader says, and records one frame for
-each change: where the points are, whose the arcs are, how many of very many keys each node has,
-which of the keys that are drawn have moved. The same keys are placed by their hash modulo the
-number of nodes, in the order in which the nodes are listed, so that both can be compared.
+`RingView` replaces its `Ring` on each change by the reader and records one frame per change: the
+positions of the points, the owner of each arc, each node's share of a large key sample, and which
+of the drawn keys moved. For comparison, the same keys are also placed by their hash modulo the
+number of nodes, in the order in which the nodes are listed.
 """
 
 from __future__ import annotations
@@ -35,16 +35,16 @@ FRAMES_MAX = 120
 
 @dataclass(frozen=True, slots=True)
 class RingStep:
-    """One change of the nodes, and what it cost.
+    """One change to the ring's nodes, and the number of keys that it moved.
 
     Attributes:
-        what: what was done.
-        nodes: how many there were then.
-        keys: how many keys were looked at.
-        ring_moved: how many of them got another node on the ring.
-        modulo_moved: how many got another one by modulo.
-        only_points: whether only the number of points changed. Modulo has none, so there is nothing
-            to compare.
+        what: A description of the change.
+        nodes: The number of nodes afterward.
+        keys: The number of keys sampled.
+        ring_moved: The number of keys that changed owner on the ring.
+        modulo_moved: The number of keys that changed owner under modulo hashing.
+        only_points: Whether only the number of points changed. Modulo hashing has no points, so
+            there is nothing to compare.
     """
 
     what: str
@@ -56,26 +56,26 @@ class RingStep:
 
 
 class RingView(View):
-    """A hash ring that its reader changes.
+    """An interactive hash ring.
 
     Args:
-        nodes: their names, or their weights by their names; or a ring, whose hash and points count.
-        hash: the hash of the keys, by nutcracker's name for it.
-        points_per_weight: how many points on the circle a node has for each unit of its weight.
-        places: where the point of a node is while every node has only one, as a part of the circle,
-            0 to less than 1; other points are where MD5 puts them.
-        keys: the keys to draw, or how many to make up.
-        sample: how many keys to count, drawn or not.
-        title: the title, also for a screen reader.
+        nodes: Node names, weights by name, or a ring whose hash and points are then used.
+        hash: The key hash function, by its nutcracker name.
+        points_per_weight: The number of points on the circle per unit of a node's weight.
+        places: Each node's position as a fraction of the circle in [0, 1), used while every node
+            has exactly one point. Other points are placed by MD5.
+        keys: The keys to draw, or the number of keys to generate.
+        sample: The number of keys to count, whether drawn or not.
+        title: The title, also used by screen readers.
 
     Attributes:
-        ring: the ring as it is now.
-        modulo: the same nodes, with keys by modulo.
-        steps: what was done so far.
+        ring: The current ring.
+        modulo: The same nodes under modulo hashing.
+        steps: The changes so far.
 
     Raises:
-        ValueError: there is no node, or there are very many, or no such hash, or a number that
-            cannot be.
+        ValueError: There are no nodes or too many, the hash is unknown, or a number is out of
+            range.
     """
 
     def __init__(
@@ -133,33 +133,33 @@ class RingView(View):
 
     @property
     def _time(self) -> float:
-        """That of the last frame; each step has one."""
+        """The time of the last frame; each step has one frame."""
         last = self.recorder.last
         return 0.0 if last is None else last.time
 
     def _run(self) -> dict[str, Json]:
-        """The script, if the ring was not made elsewhere: nobody knows how."""
+        """Return the script as metadata, unless the ring was passed in and cannot be rebuilt."""
         return {} if self._is_given else {"scenario": self.script.to_json()}
 
     @classmethod
     def played(cls, told: Mapping[str, Any], time: float) -> RingView:
-        """The view that a script makes, up to a step."""
+        """Return the view that results from replaying a script up to a step."""
         view = cls(**told["made"])
         do_again(view, told, time)
         return view
 
     def go_on_to(self, _time: float) -> None:
-        """Nothing happens between two steps."""
+        """Do nothing, because the ring does not change between steps."""
 
     # -- what a reader does ----------------------------------------------------------------------
 
     @scripted
     def add(self, node: str, weight: int = 1) -> RingStep:
-        """Put a node on the ring.
+        """Add a node to the ring.
 
         Raises:
-            ValueError: it is there already, or has no name, or a long one, or a weight that cannot
-                be, or there are very many nodes.
+            ValueError: The node exists, its name is empty or too long, its weight is out of range,
+                or there are too many nodes.
         """
         name = node.strip()
         if not name:
@@ -173,10 +173,10 @@ class RingView(View):
 
     @scripted
     def remove(self, node: str) -> RingStep:
-        """Take a node off the ring.
+        """Remove a node from the ring.
 
         Raises:
-            ValueError: there is no such node, or it is the last one.
+            ValueError: There is no such node, or it is the last one.
         """
         self._check(node)
         if len(self.ring.nodes) == 1:
@@ -187,7 +187,7 @@ class RingView(View):
 
     @scripted
     def weigh(self, node: str, weight: int) -> RingStep:
-        """Give a node another weight; raises ValueError for a node or a weight that cannot be."""
+        """Change a node's weight; raise ValueError for an unknown node or an invalid weight."""
         self._check(node)
         weights = {**self.ring.weights, node: _weight(weight)}
         self._is_given = False
@@ -195,7 +195,7 @@ class RingView(View):
 
     @scripted
     def set_points(self, points_per_weight: int) -> RingStep:
-        """Give every node so many points for each unit of its weight; raises ValueError below 1."""
+        """Set the number of points per unit of weight; raise ValueError if it is out of range."""
         made = self._made(self.ring.weights, _points(points_per_weight))
         self._is_given = False
         points = "1 point" if points_per_weight == 1 else f"{points_per_weight} points"
@@ -204,7 +204,7 @@ class RingView(View):
 
     @scripted
     def find(self, key: str) -> str:
-        """Show where a key goes, and return the node that has it; raises ValueError for no key."""
+        """Show where a key is placed and return its owner; raise ValueError for an empty key."""
         if not key:
             raise refusal(ValueError("a key has at least one character"))
         self._looked = key
@@ -213,7 +213,7 @@ class RingView(View):
 
     @property
     def table(self) -> Table:
-        """All steps so far, with the shares that moved."""
+        """A table of all steps so far, with the share of keys that moved."""
         rows = tuple(
             (
                 each.what,
@@ -229,7 +229,7 @@ class RingView(View):
     # -- in a notebook ---------------------------------------------------------------------------
 
     def rows(self) -> list[list[Control]]:
-        """Controls for nodes, points and a key."""
+        """Return the controls for nodes, points and key lookup."""
         points = self.ring.points_per_weight
         return [
             [
@@ -274,7 +274,7 @@ class RingView(View):
             self.act("points", lambda: self.set_points(wanted))
 
     def _follow(self) -> None:
-        """Let the fields say what there is now."""
+        """Update the fields to match the current ring."""
         self.panel["chosen"].offer(self.ring.nodes)
         points = self.panel["points"]
         points.offer(sorted({*points.values, self.ring.points_per_weight}))
@@ -283,19 +283,19 @@ class RingView(View):
             self.panel["node"].value = self._next()
 
     def _next(self) -> str:
-        """A name that no node has: the next letter, and after Z a number."""
+        """Return an unused node name: the next free letter, or a numbered name after Z."""
         letters = [chr(ord("A") + number) for number in range(26)]
         numbers = [f"N{number}" for number in range(1, NODES_MAX + 1)]
         return next(name for name in (*letters, *numbers) if name not in self.ring.nodes)
 
-    # -- inside ----------------------------------------------------------------------------------
+    # -- internals -------------------------------------------------------------------------------
 
     def _check(self, node: str) -> None:
         if node not in self.ring.nodes:
             raise ValueError(f"no node {node!r}; there are {', '.join(self.ring.nodes)}")
 
     def _made(self, weights: Mapping[str, int], points_per_weight: int | None = None) -> Ring:
-        """A ring with these weights, and points where MD5 puts them or where they were put."""
+        """Build a ring with these weights, with points placed by MD5 or at the given places."""
         points = points_per_weight or self.ring.points_per_weight
         if self._places and points == 1 and set(weights.values()) == {1}:
             return Ring.placed(
@@ -305,7 +305,7 @@ class RingView(View):
         return Ring(weights, hash=self.ring.hash, points_per_weight=points)
 
     def _step(self, what: str, ring: Ring) -> RingStep:
-        """Put another ring in the place of this one, and record what that does."""
+        """Replace the ring, and record how many keys moved."""
         before, self.ring = (self.ring, self.modulo), ring
         self.modulo = Modulo(ring.weights, hash=ring.hash)
         moved = before[0].moved(ring, self._sample)
@@ -332,7 +332,7 @@ class RingView(View):
         before: tuple[Ring, Modulo] | None = None,
         moved: dict[str, Json] | None = None,
     ) -> None:
-        """Record the nodes as they are now, compared with how they were before a change."""
+        """Record a frame of the current nodes, compared with their state before a change."""
         ring, modulo = before or (self.ring, self.modulo)
         lists, kept = self._lists(self.ring), self._lists(ring)
         self._names |= dict.fromkeys(self.ring.nodes)
@@ -367,7 +367,7 @@ class RingView(View):
         self.recorder.add(Frame(0.0 if last is None else last.time + 1, state))
 
     def _lists(self, ring: Ring) -> dict[str, str]:
-        """Of each node the name of its points; the same points have the same name in all frames."""
+        """Return a name for each node's list of points; equal lists share a name across frames."""
         places: dict[str, list[int]] = {node: [] for node in ring.nodes}
         for point in ring.points:
             places[point.node].append(point.place)
@@ -380,7 +380,7 @@ class RingView(View):
         return found
 
     def _look(self) -> dict[str, Json] | None:
-        """Where the key goes that was asked for; None if none was."""
+        """Return the placement of the key that was looked up, or None if there is none."""
         if not self._looked:
             return None
         point = self.ring.point(self._looked)
@@ -394,12 +394,12 @@ class RingView(View):
 
 
 def _by_md5(node: str) -> float:
-    """Where MD5 puts the one point of a node, as a part of the circle."""
+    """Return the MD5 position of a node's single point, as a fraction of the circle."""
     return points_of(node.encode(), 1)[0] / CIRCLE
 
 
 def _differ(before: Sequence[str], now: Sequence[str]) -> list[Json]:
-    """The places at which two lists differ."""
+    """Return the indexes at which two lists differ."""
     return [at for at, (a, b) in enumerate(zip(before, now, strict=True)) if a != b]
 
 

@@ -1,8 +1,9 @@
-"""What the views of labs have in common that know what was done to them.
+"""Base classes for views that can rewind, fork, export and import their lab's scenario.
 
-Such a view goes back: to any moment of the run, which is had again from seed and actions, and from
-there on with a new lab of the same past. A reader takes the run along as a scenario or as a program
-(the buttons under the drawing, static/scenario-tools.js), and brings a scenario back in.
+Such a view can return to any moment of the run, which it reproduces from the seed and the recorded
+actions, and continue from there in a new lab with the same history. The reader can export the run
+as a scenario or a program (the buttons under the drawing, static/scenario-tools.js), and import a
+scenario.
 """
 
 from __future__ import annotations
@@ -35,11 +36,11 @@ _CONSTANT = re.compile(rf"\b({'|'.join(_IN_JSON)})\b")
 
 
 class Returning:
-    """Watches a lab that knows what was done to it, and comes back to any moment of such a run.
+    """A mixin for watches that can replay a recorded scenario up to any moment.
 
     Attributes:
-        lab: which one.
-        recorder: of what is seen.
+        lab: The lab being watched.
+        recorder: The recorder of the view's frames.
     """
 
     lab: Any
@@ -50,19 +51,19 @@ class Returning:
         raise NotImplementedError
 
     def recorder_of(self, _kind: str) -> Recorder:
-        """The recorder of a kind of recordings, where there are several."""
+        """Return the recorder for a kind of recording, for watches that have several."""
         return self.recorder
 
     def go_to(
         self, scenario: Scenario, until: float | None = None, seen: Recording | None = None
     ) -> None:
-        """Bring the lab, which is at its beginning, as far as a scenario says.
+        """Replay a scenario on the lab, which must be in its initial state.
 
         Args:
-            scenario: what is done.
-            until: to which moment, in seconds of the lab's clock; None is the end.
-            seen: what was recorded of that run. Without it, frames are taken on the way, which
-                takes longer.
+            scenario: The scenario to replay.
+            until: The time to stop at, in seconds of the lab's clock; None means the end.
+            seen: A recording of that run. Without it, frames are sampled during the replay, which
+                is slower.
         """
         ends = scenario.seconds if until is None else min(until, scenario.seconds)
         if seen is None:
@@ -78,41 +79,41 @@ class Returning:
         self.sample()
 
     def again(self, action: Action) -> None:
-        """Do what was done, with a frame where the lab was looked at."""
+        """Replay a recorded action; a "look" action records a frame."""
         if action.do == "look":
             self.sample()
         else:
             action.apply(self.lab)
 
     def remember(self, state: Mapping[str, Json]) -> None:
-        """Know again what nodes have said that do not answer now, from the last frame."""
+        """Restore the last known state of unresponsive nodes from the last frame."""
 
     def run_to_take_along(self) -> Mapping[str, Json]:
-        """The run so far as a scenario and as a program; empty if it cannot be told."""
+        """Return the run so far as a scenario and as code; empty if it cannot be serialized."""
         try:
             scenario = self.lab.scenario()
-        except ValueError:  # of what the lab was made with, JSON has no words
+        except ValueError:  # the lab's arguments cannot be represented in JSON
             return {}
         return {"scenario": scenario.to_json(), "code": scenario.code()}
 
 
 class ScenarioWatch(Returning, LabWatch, Generic[AnyLab]):
-    """The same for a lab of several nodes."""
+    """A rewindable watch of a multi-node lab."""
 
     lab: AnyLab
 
     def run_for(self, seconds: float) -> None:
-        """Let time pass, recording as it does."""
+        """Advance time, recording frames along the way."""
         self.let_pass(seconds)
 
 
 class ScenarioView(LabView, Generic[AnyLab]):
-    """A view that goes back and forks there, and takes scenarios in."""
+    """A lab view that can fork its run at an earlier moment and import scenarios."""
 
     watch: ScenarioWatch[AnyLab]
 
     kind = ""
-    """Of its recording, where its watch takes pictures of several kinds."""
+    """The kind of recording to show, if the watch records several kinds."""
 
     def __init__(self, watch: ScenarioWatch[AnyLab]) -> None:
         super().__init__(watch, watch.recorder_of(self.kind))
@@ -120,7 +121,7 @@ class ScenarioView(LabView, Generic[AnyLab]):
         self._forked: WeakSet[RecordedLab] = WeakSet()
 
     def close(self) -> None:
-        """Take no more frames; what it has forked from a lab that is closed ends with it."""
+        """Stop sampling frames, and close all forks if the original lab is closed."""
         super().close()
         if self._first.closed:
             for lab in list(self._forked):
@@ -128,19 +129,19 @@ class ScenarioView(LabView, Generic[AnyLab]):
 
     @property
     def lab(self) -> AnyLab:
-        """The lab that it shows: the one that it was made for, or the latest fork."""
+        """The lab being shown: the original one, or the latest fork."""
         return self.watch.lab
 
     def fork(self, time: float | None = None) -> AnyLab:
-        """Go back to a moment, and on from there with a new lab that has the same past.
+        """Rewind to a moment and continue from there in a new lab with the same history.
 
-        The lab that was shown so far stays as it is, for the cells that know it.
+        The previously shown lab is left unchanged, because cells may still use it.
 
         Args:
-            time: in seconds of the lab's clock; None is now.
+            time: The moment, in seconds of the lab's clock; None means now.
 
         Raises:
-            WorldError: outside `sim`, where a run cannot be repeated.
+            WorldError: The world is not `sim`, so the run cannot be repeated.
         """
         self._check_sim()
         try:
@@ -153,14 +154,14 @@ class ScenarioView(LabView, Generic[AnyLab]):
         return self.lab
 
     def load(self, scenario: Scenario | str | bytes) -> AnyLab:
-        """Show a scenario's lab, brought to the scenario's end; the lab shown so far stays.
+        """Replay a scenario to its end and show the new lab, leaving the previous lab unchanged.
 
         Args:
-            scenario: as such, or as JSON.
+            scenario: A scenario, or its JSON.
 
         Raises:
-            ValueError: it is no scenario of such a lab; the message says in a line what is wrong.
-            WorldError: outside `sim`, where it would take as long as it took.
+            ValueError: The scenario is not valid for this kind of lab; a one-line message says why.
+            WorldError: The world is not `sim`, so the replay would take real time.
         """
         self._check_sim()
         self._play_out(self.lab.read_scenario(scenario), None)
@@ -168,10 +169,10 @@ class ScenarioView(LabView, Generic[AnyLab]):
         return self.lab
 
     def reopen(self) -> None:
-        """Go on in a new lab with the same past, so the buttons work after the lesson's last cell.
+        """Fork the closed lab, so that the buttons still work after the lesson's last cell.
 
         Raises:
-            RuntimeError: the run was in real time, or the view is closed.
+            RuntimeError: The run was in real time, or the view is closed.
         """
         if self.lab.world != "sim" or self._closed.is_set():
             super().reopen()
@@ -203,7 +204,7 @@ class ScenarioView(LabView, Generic[AnyLab]):
         self.go_on_with(watch, watch.recorder_of(self.kind))
 
     def receive(self, message: dict[str, Any]) -> None:
-        """The reader wants to fork or to import, or what every view of a lab understands."""
+        """Handle fork, export and import commands; pass other messages to the base class."""
         kind = message.get("type")
         if kind == "fork":
             self._take_along("Fork from here", lambda: self.fork(float(message["time"])))
@@ -218,7 +219,7 @@ class ScenarioView(LabView, Generic[AnyLab]):
             super().receive(message)
 
     def _take_along(self, label: str, action: Callable[[], object]) -> None:
-        """Do what a button under the drawing says, and tell there what went wrong."""
+        """Run the action of a button under the drawing, and show any error there."""
         try:
             action()
         except Exception as error:
@@ -245,7 +246,7 @@ class ScenarioView(LabView, Generic[AnyLab]):
 
 
 def _problem_with_file(error: ValueError) -> str:
-    """Word a validation error in the terms of the JSON file."""
+    """Reword a validation error in terms of the JSON file."""
     cause: BaseException | None = error
     while cause is not None:
         if isinstance(cause, TypeError):  # whose message is Python's own

@@ -1,16 +1,15 @@
-"""What was done to a view that has logic of its own, so that it can be had again.
+"""Record and replay the steps of views that have their own logic.
 
-A failover by hand, a partition, a hash ring or a cluster that gossips is more than a lab and what
-was done to it. Such a view writes down its own steps: a method that is `@scripted` is one. The same
-steps at the same times make the same view again.
+A manual failover, a partition, a hash ring or the gossip model has more state than a lab and its
+actions. Such a view records its own steps: each call of a `@scripted` method is one step. The same
+steps at the same times reproduce the same view.
 
 ```json
 {"version": 1, "made": {"nodes": 12, "timeout": 5.0}, "steps": [
  {"at": 1.0, "do": "silence", "with": ["n4"]}]}
 ```
 
-Where a lab is behind it, "lab" is the scenario of that one, up to the moment at which the view
-began.
+If the view has a lab, "lab" holds that lab's scenario up to the moment the view was created.
 """
 
 from __future__ import annotations
@@ -31,26 +30,26 @@ VERSION = 1
 
 
 class Script:
-    """What was done, in order.
+    """The ordered log of the steps performed on a view.
 
     Args:
-        now: the time of whoever is written about, in seconds.
-        made: what it was made with, as plain data.
+        now: Returns the current time of the scripted object, in seconds.
+        made: The object's constructor arguments, as plain data.
     """
 
     def __init__(self, now: Callable[[], float], made: Mapping[str, Any]) -> None:
         self.now = now
         self.made = dict(made)
         self.done: list[dict[str, Any]] = []
-        self.inside = False  # a step that another one takes is part of it
+        self.inside = False  # nested steps are part of the outer step
 
     def to_json(self, **more: Any) -> str:
-        """All of it, with more that belongs to it."""
+        """Serialize the script to JSON, with `more` as additional top-level entries."""
         return json.dumps({"version": VERSION, "made": self.made, **more, "steps": self.done})
 
 
 def scripted(method: Callable[P, T]) -> Callable[P, T]:
-    """Write down each call of a method, unless it fails. Its object has a `script`."""
+    """Decorate a method so that each successful call is logged in its object's `script`."""
 
     @wraps(method)
     def written(*args: P.args, **kwargs: P.kwargs) -> T:
@@ -73,15 +72,15 @@ def scripted(method: Callable[P, T]) -> Callable[P, T]:
 
 
 def told_with(script: Script, lab: Any, began: float) -> dict[str, Json]:
-    """The script as a recording has it, with the scenario of the lab behind it.
+    """Return recording metadata that holds a script and its lab's scenario.
 
     Args:
-        script: what was done.
-        lab: to which lab.
-        began: from when on, in seconds of the lab's clock.
+        script: The recorded steps.
+        lab: The lab that the steps act on.
+        began: When the script started, in seconds of the lab's clock.
 
     Returns:
-        {"scenario": JSON}, or nothing if the lab was made with what JSON has no words for.
+        {"scenario": JSON}, or {} if the lab's arguments cannot be represented in JSON.
     """
     try:
         before = lab.scenario().until(began)
@@ -91,20 +90,20 @@ def told_with(script: Script, lab: Any, began: float) -> dict[str, Json]:
 
 
 def lab_of(told: Mapping[str, Any]) -> Any:
-    """The lab behind a script, in a simulation, as it was when the script began."""
+    """Recreate a script's lab in a simulation, as it was when the script started."""
     return Scenario.from_json(json.dumps(told["lab"])).play(world="sim")
 
 
 def _plain(value: Any) -> Any:
-    """An argument as JSON has it; a node is its name."""
+    """Return an argument as JSON data; a node becomes its name."""
     return value if value is None or isinstance(value, bool | int | float | str) else str(value)
 
 
 def read(text: str) -> dict[str, Any]:
-    """What `to_json` has written.
+    """Parse the output of `Script.to_json`.
 
     Raises:
-        ValueError: it is something else.
+        ValueError: The text is not a script of this version.
     """
     told = json.loads(text)
     if not isinstance(told, dict) or told.get("version") != VERSION or "steps" not in told:
@@ -113,12 +112,12 @@ def read(text: str) -> dict[str, Any]:
 
 
 def do_again(target: Any, told: Mapping[str, Any], until: float) -> None:
-    """Take the steps up to a moment; `target.go_on_to` lets time pass between them.
+    """Replay a script's steps up to a time, calling `target.advance_to` between them.
 
-    A step that was begun is done to its end.
+    A step that starts by that time runs to completion.
 
     Raises:
-        ValueError: one of them is none.
+        ValueError: A step does not name a scripted method.
     """
     for each in told["steps"]:
         if each["at"] > until:

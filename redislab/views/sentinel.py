@@ -1,12 +1,12 @@
-"""The view of a master, its replicas and their Sentinels: who thinks what, and what became of it.
+"""The Sentinel view: a master, its replicas, each Sentinel's state, and a timeline.
 
-`SentinelWatch` is the logic: it takes snapshots of a `SentinelLab`, turns them into frames of a
-recording, and does what the buttons do, all through the lab; so it works wherever the lab does and
-on real Redis. Above are the servers and what each Sentinel thinks of their master, with the words
-of SENTINEL MASTER; below, on one time axis, the faults, what the Sentinels' logs tell, and what the
-clients that write see. `SentinelView` puts it into a notebook, with buttons.
+`SentinelWatch` is the logic. It turns snapshots of a `SentinelLab` into the frames of a recording
+and performs the buttons' actions, all through the lab, so it works in every world, including real
+Redis. The top of the drawing shows the servers and each Sentinel's view of the master, in the terms
+of SENTINEL MASTER. Below, one time axis shows the faults, the Sentinels' log events, and the
+outcomes of the clients' writes. `SentinelView` shows it in a notebook, with buttons.
 
-Who does not answer is shown with the last that it said of itself.
+A node that does not answer is shown with its last reported state.
 """
 
 from __future__ import annotations
@@ -29,26 +29,26 @@ from redislab.views.replication import NodeState, node_states
 from redislab.views.writers import WriterView, WriterWatch
 
 FRAMES_MAX = 240  # a frame of three servers and three Sentinels is about 1,200 bytes of JSON
-JOIN_SECONDS = 1.0  # writes no further apart, with the same end, are one stretch of the strip
+JOIN_SECONDS = 1.0  # writes this close together, with the same outcome, form one span
 
 
 @dataclass(frozen=True)
 class SentinelState:
-    """One Sentinel in one frame; the fields of `Opinion` that are shown.
+    """The state of one Sentinel in one frame: the displayed fields of `Opinion`.
 
     Attributes:
-        name: its name in the lab.
-        state: what the lab did to it: "running", "paused", "killed" ..., or "silent".
-        master: the name of the server that it takes for the master.
-        s_down: it takes the master to be down.
-        o_down: it knows that enough of them do.
-        config_epoch: of the failover that made that one the master.
-        leader: the Sentinel that it voted for last; "" for none.
-        leader_epoch: in which epoch.
-        failover: how far its own failover is; "" for none.
-        others: how many other Sentinels it knows of.
-        quorum: how many have to agree that the master is down.
-        tilt: it trusts its clock so little that it does not act.
+        name: The Sentinel's name in the lab.
+        state: The process state: "running", "paused", "killed" ..., or "silent".
+        master: The name of the server that it considers the master.
+        s_down: Whether it considers the master down (SDOWN).
+        o_down: Whether it knows that a quorum agrees (ODOWN).
+        config_epoch: The epoch of the failover that promoted this master.
+        leader: The Sentinel that it last voted for; "" for none.
+        leader_epoch: The epoch of that vote.
+        failover: The state of its own failover; "" for none.
+        others: The number of other Sentinels that it knows.
+        quorum: The number of Sentinels that must agree that the master is down.
+        tilt: Whether it is in TILT mode, in which it distrusts its clock and does not act.
     """
 
     name: str
@@ -67,17 +67,17 @@ class SentinelState:
 
 @dataclass(frozen=True)
 class Stretch:
-    """Writes of one client, one after the other, that ended in the same way.
+    """Consecutive writes of one client that had the same outcome.
 
     Attributes:
-        writer: whose.
-        since: when the first was sent, in seconds.
-        until: when the last ended, in seconds.
-        outcome: "acknowledged", "failed", or "lost": acknowledged, and gone later.
-        count: how many.
-        node: the server that acknowledged them; "" for none.
-        detail: the error, or the way in which they were lost.
-        found: when it was found out that they are lost, in seconds; None if they are not.
+        writer: The client's name.
+        since: When the first write was sent, in seconds.
+        until: When the last write finished, in seconds.
+        outcome: "acknowledged", "failed", or "lost" (acknowledged, but missing later).
+        count: The number of writes.
+        node: The server that acknowledged them; "" for none.
+        detail: The error, or the reason why they were lost.
+        found: When the loss was detected, in seconds; None if they are not lost.
     """
 
     writer: str
@@ -90,11 +90,11 @@ class Stretch:
     found: float | None = None
 
     def to_plain(self) -> dict[str, Json]:
-        """Return it as the drawing takes it."""
+        """Return the span as JSON data for the drawing."""
         return asdict(self) | {"detail": without_class_name(self.detail)}
 
     def joins(self, other: Stretch) -> bool:
-        """Whether another stretch, the next one, is the same one going on."""
+        """Return whether the next span continues this one."""
         ends = (self.outcome, self.node, self.detail, self.found)
         return (
             ends == (other.outcome, other.node, other.detail, other.found)
@@ -105,7 +105,7 @@ class Stretch:
 def sentinel_states(
     snapshot: SentinelSnapshot, before: Mapping[str, SentinelState]
 ) -> tuple[SentinelState, ...]:
-    """What the Sentinels think; `before` tells what those said last that do not answer now."""
+    """Return the Sentinels' states; unresponsive Sentinels keep their state in `before`."""
     return tuple(_sentinel_state(each, before.get(each.name)) for each in snapshot.sentinels)
 
 
@@ -120,12 +120,12 @@ def _sentinel_state(opinion: Opinion, before: SentinelState | None) -> SentinelS
 def stretches(
     writer: str, writes: Iterable[Write], lost: Mapping[str, tuple[float, str]]
 ) -> list[Stretch]:
-    """What became of a client's writes, in order; of those that wait, nothing yet.
+    """Group a client's finished writes into spans with the same outcome, in order.
 
     Args:
-        writer: its name.
-        writes: its writes, in order.
-        lost: of those that are gone, when that was found out, and in which way, by their keys.
+        writer: The client's name.
+        writes: Its writes, in order.
+        lost: The detection time and reason of each lost write, by key.
     """
     found: list[Stretch] = []
     grow(found, writer, writes, lost)
@@ -138,7 +138,7 @@ def grow(
     writes: Iterable[Write],
     lost: Mapping[str, tuple[float, str]],
 ) -> int:
-    """Add to stretches what became of the writes that follow; how many of them have ended."""
+    """Extend the spans with further writes, and return how many of those have finished."""
     count = 0
     for write in writes:
         if write.ended is None:
@@ -163,10 +163,10 @@ def grow(
 
 
 class SentinelWatch(WriterWatch[SentinelLab]):
-    """Watches a lab and does what the buttons of its view say.
+    """Records frames of a Sentinel lab and performs the actions of its view's buttons.
 
     Args:
-        lab: which one.
+        lab: The lab to watch.
     """
 
     def __init__(self, lab: SentinelLab) -> None:
@@ -174,7 +174,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
         self._nodes: dict[str, NodeState] = {}
         self._sentinels: dict[str, SentinelState] = {}
         self._lost: dict[str, tuple[float, str]] = {}
-        self._strips: dict[str, tuple[list[Stretch], int]] = {}  # and of how many writes they are
+        self._strips: dict[str, tuple[list[Stretch], int]] = {}  # with the number of writes covered
         self.recorder = Recorder(
             "sentinel",
             "A master, its replicas, and the Sentinels that watch them",
@@ -208,15 +208,16 @@ class SentinelWatch(WriterWatch[SentinelLab]):
             self.add(self.recorder, Frame(snapshot.time, state))
 
     def remember(self, state: Mapping[str, Json]) -> None:
-        """Know again what nodes have said that do not answer now, from the last frame."""
+        """Restore the last known server and Sentinel states from a frame."""
         told: Any = state
         self._nodes = {each["name"]: NodeState(**each) for each in told["nodes"]}
         self._sentinels = {each["name"]: SentinelState(**each) for each in told["sentinels"]}
 
     def _stretches_of(self, writer: Writer) -> list[Stretch]:
-        """What became of a client's writes: those that are new since the last frame are added.
+        """Return a client's write spans, extended by the writes since the last frame.
 
-        A client sends a write when the last one has ended, so only the last one may be waiting.
+        A client sends a write only after the previous one has finished, so only the last can be
+        pending.
         """
         known, count = self._strips.get(writer.name, ([], 0))
         count += grow(known, writer.name, writer.writes[count:], self._lost)
@@ -224,14 +225,14 @@ class SentinelWatch(WriterWatch[SentinelLab]):
         return known
 
     def failover(self, sentinel: str | None = None) -> None:
-        """SENTINEL FAILOVER; raises what `SentinelLab.failover` raises."""
+        """Send SENTINEL FAILOVER; raise whatever `SentinelLab.failover` raises."""
         self.do(lambda: self.lab.failover(sentinel))
 
     def find_lost(self) -> list[Lost]:
-        """Which acknowledged writes the master of this moment does not have; they are shown so.
+        """Return the acknowledged writes that the current master lacks, and show them as lost.
 
         Raises:
-            redis.RedisError: the master does not answer.
+            redis.RedisError: The master does not answer.
         """
         lost = [each for writer in self.lab.writers for each in self._find_lost_of(writer)]
         self.sample()
@@ -249,7 +250,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
         return lost
 
     def again(self, action: Action) -> None:
-        """Do what was done; what was found lost is shown so."""
+        """Replay a recorded action; a "find_lost" action also marks the lost writes."""
         if action.do == "find_lost":
             self._find_lost_of(self.lab.writer_of(action.a))
         else:
@@ -257,7 +258,7 @@ class SentinelWatch(WriterWatch[SentinelLab]):
 
 
 def _counts(seen: Iterable[Stretch]) -> dict[str, Json]:
-    """How many writes ended in which way."""
+    """Return the number of writes with each outcome."""
     counts = {"acknowledged": 0, "failed": 0, "lost": 0}
     for each in seen:
         counts[each.outcome] += each.count
@@ -265,13 +266,13 @@ def _counts(seen: Iterable[Stretch]) -> dict[str, Json]:
 
 
 class SentinelView(WriterView[SentinelLab]):
-    """Servers, Sentinels, and what happened on one time axis."""
+    """A view of servers and Sentinels, with a timeline of events."""
 
     watch: SentinelWatch
     watched_by = SentinelWatch
 
     def rows(self) -> list[list[Control]]:
-        """Controls for a node, for a link, for time, for clients."""
+        """Return the controls for nodes, links, time and clients."""
         return [
             self.node_row(),
             [
@@ -285,7 +286,7 @@ class SentinelView(WriterView[SentinelLab]):
         ]
 
     def _failover(self) -> None:
-        """Ask the Sentinel that is chosen; if a server is, the first one that runs."""
+        """Request a failover from the selected Sentinel, or else from the first running one."""
         states = self.watch.lab.snapshot().sentinels
         running = [each.name for each in states if each.up]
         chosen = [self.node] if self.node in {each.name for each in states} else running

@@ -1,8 +1,8 @@
-"""The view of one node: clients, keys, memory and speed over time, as INFO tells them.
+"""The single-server view: clients, keys, memory and throughput over time, from INFO.
 
-`ServerWatch` is the logic: it asks a node for INFO, turns the answer into the state of a frame and
-does what the buttons do, all through the lab, so it runs wherever the lab runs and against any
-Redis.  `ServerView` puts it into a notebook.
+`ServerWatch` is the logic. It turns a node's INFO reply into the state of a frame and performs the
+buttons' actions, all through the lab, so it works in every world and against any Redis.
+`ServerView` shows it in a notebook.
 
 Field names are those of the INFO command (sections clients, memory, stats and keyspace).
 """
@@ -28,17 +28,17 @@ from redislab.worlds.base import Event
 
 SAMPLE_EVERY = 0.25  # seconds between two frames while time passes
 STEPS_MAX = 400  # frames of one `run_for`: a long wait is sampled more coarsely
-LIFE = ("start", "kill", "pause", "resume", "stop", "crash")  # events that say how a node is
-KEYS_AT_ONCE = 1000  # what the button writes
+LIFE = ("start", "kill", "pause", "resume", "stop", "crash")
+KEYS_AT_ONCE = 1000  # written by the button
 
 
 @dataclass(frozen=True)
 class ServerState:
     """One frame of the server view.
 
-    `used`, `peak`, `rss` and `limit` (maxmemory, 0: none) in bytes; `ops` commands a second
-    since the frame before; `commands` in all since the node began.  The connection that
-    watches is not counted, neither among the clients nor among the commands.
+    `used`, `peak`, `rss` and `limit` (maxmemory; 0 for none) are in bytes. `ops` is the commands
+    per second since the previous frame, and `commands` is the total since the node started. The
+    monitoring connection is not counted among the clients or the commands.
     """
 
     up: bool = False
@@ -56,7 +56,7 @@ class ServerState:
 
 
 def keys_in(info: Mapping[str, Any]) -> int:
-    """Keys in all databases, from INFO's keyspace section (redis-py gives dicts for dbN)."""
+    """Count the keys of all databases in INFO's keyspace section (redis-py parses dbN to dicts)."""
     return sum(
         int(value["keys"])
         for name, value in info.items()
@@ -65,7 +65,7 @@ def keys_in(info: Mapping[str, Any]) -> int:
 
 
 def latest(events: Iterable[Event], node: str | None, kinds: Sequence[str]) -> str:
-    """The kind of the last event of these kinds (of this node, if one is named); "" for none."""
+    """Return the kind of the last event among `kinds`, for `node` if given; "" if there is none."""
     last = ""
     for event in events:
         if event.kind in kinds and (node is None or event.node == node):
@@ -81,10 +81,10 @@ def state_from_info(
     watchers: int = 1,
     asked: int = 1,
 ) -> ServerState:
-    """The state that an INFO tells of.
+    """Build a server state from an INFO reply.
 
-    `before` and `seconds` are the frame before and the time since: they give the rate.
-    `watchers` connections and `asked` commands since then are the watching itself.
+    `before` is the previous frame and `seconds` the time since then; they give the command rate.
+    `watchers` connections and `own_commands` commands belong to the monitoring and are subtracted.
     """
     commands = int(info.get("total_commands_processed", 0))
     ops = 0.0
@@ -105,11 +105,11 @@ def state_from_info(
 
 
 class ServerWatch(Returning):
-    """Watches the node of a lab and does what the view's buttons say.
+    """Records frames of a single node and performs the actions of the view's buttons.
 
-    `lab` is any lab with one node; `info` returns the node's INFO as a mapping, or None where no
-    answer came, if the lab is not to be asked.  How the node is otherwise (paused, cut off) is told
-    by the lab's events.
+    `lab` is any lab with one node. `info`, if given, replaces the query through the lab: it returns
+    the node's INFO as a mapping, or None if there was no reply. Whether the node is paused or cut
+    off is derived from the lab's events.
     """
 
     def __init__(
@@ -117,7 +117,7 @@ class ServerWatch(Returning):
     ) -> None:
         self.lab = lab
         self._info = self._ask if info is None else info
-        self._lock = Lock()  # the thread that watches and the cell that acts both take frames
+        self._lock = Lock()  # both the sampling thread and the cell thread record frames
         self._keys_written = 0
         self._writer: Any = None
         self._state = ServerState()
@@ -139,7 +139,7 @@ class ServerWatch(Returning):
             self.recorder.sample()
 
     def remember(self, state: Mapping[str, Json]) -> None:
-        """Know again what the node has said last, and go on after its keys."""
+        """Restore the node's last known state from a frame, and continue the key numbering."""
         told: Any = state
         self._state = ServerState(**told)
         self._keys_written = self._state.keys
@@ -147,7 +147,7 @@ class ServerWatch(Returning):
     def write_keys(self, count: int = KEYS_AT_ONCE, size: int = 100) -> None:
         """Write `count` new keys with values of `size` bytes, in pipelines, and record the growth.
 
-        Raises what redis-py raises when the node does not answer.
+        Raises redis-py's exceptions if the node does not answer.
         """
         if self._writer is None:
             self._writer = self.lab.client()
@@ -161,19 +161,19 @@ class ServerWatch(Returning):
             self.sample()
 
     def kill(self) -> None:
-        """`kill -9` the node."""
+        """Kill the node with `kill -9`."""
         self._do(self.lab.kill)
 
     def restart(self) -> None:
-        """Start it again at the same address."""
+        """Restart the node at the same address."""
         self._do(self.lab.restart)
 
     def pause(self) -> None:
-        """Let the process stand still."""
+        """Suspend the node's process."""
         self._do(self.lab.pause)
 
     def resume(self) -> None:
-        """Let it go on."""
+        """Resume the suspended node."""
         self._do(self.lab.resume)
 
     def cut(self) -> None:
@@ -187,7 +187,7 @@ class ServerWatch(Returning):
         self.sample()
 
     def run_for(self, seconds: float) -> None:
-        """Let time pass on the lab's clock, recording as it does."""
+        """Advance the lab's clock, recording frames along the way."""
         steps = max(1, min(STEPS_MAX, round(seconds / SAMPLE_EVERY)))
         for _ in range(steps):
             self.lab.run_for(seconds / steps)
@@ -222,10 +222,10 @@ class ServerWatch(Returning):
 
 
 class ServerView(View):
-    """The server view of a lab in a notebook; `lab.view()` makes one.
+    """The single-server view in a notebook, as created by `lab.view()`.
 
-    In `live` and `redis` a thread takes a frame every quarter of a second until `close`; in `sim`,
-    where time stands still between cells, frames are taken as time is made to pass.
+    In `live` and `redis`, a thread samples a frame every quarter of a second until `close`. In
+    `sim`, where time is frozen between cells, frames are sampled as time is advanced.
     """
 
     def __init__(self, watch: ServerWatch, *, background: bool = False) -> None:
@@ -240,31 +240,31 @@ class ServerView(View):
 
     @classmethod
     def of(cls, lab: Any) -> Self:
-        """The view of a lab with one node."""
+        """Return a view of a lab with one node."""
         return cls(ServerWatch(lab), background=lab.world != "sim")
 
     @classmethod
     def revived(
         cls, lab: Any, run: Scenario, time: float | None = None, seen: Recording | None = None
     ) -> Self:
-        """The view of a lab that is brought to a moment of a run; see `LabView.revived`."""
+        """Replay a scenario on a fresh lab and return its view; see `LabView.from_replay`."""
         watch = ServerWatch(lab)
         watch.go_to(run, time, seen)
         return cls(watch)
 
     def close(self) -> None:
-        """Take no more frames; what was recorded stays on show."""
+        """Stop sampling frames; the recording stays displayed."""
         self._closed.set()
         self.publish()
         super().close()
 
     def refresh(self) -> None:
-        """Take a frame after a cell that did something to the lab itself."""
+        """Sample a frame after a cell, which may have changed the lab directly."""
         if not self._closed.is_set() and not self.watch.lab.closed:
             self.watch.sample()
 
     def rows(self) -> list[list[Control]]:
-        """Buttons for everything that can be done to the node."""
+        """Return a button for each action on the node."""
         watch = self.watch
         row = [
             self.button("write 1,000 keys", watch.write_keys, "SET a thousand keys of 100 bytes"),

@@ -1,6 +1,6 @@
-"""The charts of chapter 5: what a cluster's gossip costs, and how evenly keys are divided.
+"""Charts for chapter 5: the cost of cluster gossip, and how evenly keys are distributed.
 
-They are drawn in the style of `figures.py`. Each has words for readers who cannot see it.
+They use the style of `figures.py`, and each has alternative text.
 """
 
 from __future__ import annotations
@@ -26,13 +26,13 @@ def hit_rates(
     *,
     every: float = 0.5,
 ) -> go.Figure:
-    """The hit rate of caches after one of them is lost, as measured and as the theory has it.
+    """Plot the measured and the predicted hit rate after one cache is lost.
 
     Args:
-        reads: for each way to divide keys, when a page was read, in seconds after the loss, and
-            whether a cache had it.
-        theory: for each way, moments in seconds and the expected share of hits.
-        every: seconds that one point stands for.
+        reads: For each sharding method, the time of each read in seconds after the loss, and
+            whether it was a hit.
+        theory: For each method, times in seconds and the expected hit rate.
+        every: The number of seconds that one point covers.
     """
     starts = ", ".join(f"{line[0][1]:.0%} with {name}" for name, line in theory.items())
     ends = ", ".join(f"{line[-1][1]:.0%} with {name}" for name, line in theory.items())
@@ -68,20 +68,20 @@ def hit_rates(
 
 
 def deviation_of_ring(nodes: int, points: int) -> float:
-    """How uneven a ring is on average: the standard deviation of shares, as a part of the fair one.
+    """Return the expected standard deviation of a ring's shares, relative to the fair share.
 
-    It holds for points that are drawn by lot: the shares then follow a beta distribution.
+    It holds for randomly placed points, whose shares follow a beta distribution.
     """
     return sqrt((nodes - 1) / (nodes * points + 1))
 
 
 def evenness(measured: Mapping[int, Sequence[float]], *, nodes: int) -> go.Figure:
-    """How uneven rings are, by the number of points of each node.
+    """Plot the imbalance of hash rings against the number of points per node.
 
     Args:
-        measured: for a number of points, the deviation of each ring that was measured, as a part of
-            the fair share.
-        nodes: how many nodes each ring has.
+        measured: For each number of points, the deviation of each measured ring, relative to the
+            fair share.
+        nodes: The number of nodes in each ring.
     """
     counts = list(measured)
     summary = "; ".join(
@@ -120,7 +120,7 @@ def evenness(measured: Mapping[int, Sequence[float]], *, nodes: int) -> go.Figur
 
 
 def places_of_keys(rows: Mapping[str, tuple[Placement, Sequence[str]]]) -> go.Figure:
-    """Where keys lie on the circle: a row for each rule and its keys, a color for each server."""
+    """Plot key positions on the circle, with a row per placement rule and a color per server."""
     found = {
         label: [
             (key, each.value or 0, each.index)  # `random` has no value
@@ -177,11 +177,11 @@ def places_of_keys(rows: Mapping[str, tuple[Placement, Sequence[str]]]) -> go.Fi
 def bus_messages(
     curves: Mapping[float, Sequence[Traffic]], measured: Sequence[Traffic] = ()
 ) -> go.Figure:
-    """How many messages a node of a cluster sends in a second, by the number of nodes.
+    """Plot the messages that a cluster node sends per second against the number of nodes.
 
     Args:
-        curves: for a `cluster-node-timeout`, what the model sends.
-        measured: what real clusters sent.
+        curves: The model's traffic for each `cluster-node-timeout`.
+        measured: The traffic of real clusters.
     """
     summary = " ".join(
         f"Timeout {limit:g} s: {mine[0].messages_per_node:.1f} with {mine[0].nodes} nodes, "
@@ -239,7 +239,7 @@ def bus_messages(
 
 
 def waits(stalls: Sequence[Stall]) -> go.Figure:
-    """How long clients of both servers wait while one key moves, by its number of elements."""
+    """Plot how long clients of both servers wait while one key migrates, by its element count."""
     summary = " ".join(
         f"{one.kind}, {one.elements:,} elements: source {one.source * 1000:.1f} ms, target "
         f"{one.target * 1000:.1f} ms."
@@ -274,5 +274,5 @@ def waits(stalls: Sequence[Stall]) -> go.Figure:
 
 
 def _short(count: int) -> str:
-    """A count that also fits on a phone: 30k."""
+    """Abbreviate a count so that it fits on a phone, as in 30k."""
     return f"{count // 1000}k" if count >= 1000 else str(count)

@@ -1,8 +1,8 @@
-"""The view of the whole stack: that of proxies and shards, where a shard is a master with replicas.
+"""The full-stack view: the proxy view in which each shard is a master with replicas.
 
-A frame is one of `proxy.py` with more in it. Each proxy has `router`, what its keepalived is, and
-`holds`, whether it has the shared address. Each shard has `servers` (name, state, role). The
-Sentinels are `sentinels` (name, state).
+A frame extends a frame of `proxy.py`. Each proxy also has `router`, its keepalived state, and
+`holds`, whether it has the virtual IP. Each shard has `servers` (name, state, role). The Sentinels
+are in `sentinels` (name, state).
 """
 
 from __future__ import annotations
@@ -24,10 +24,10 @@ _ENTERS = re.compile(r"Entering (\w+) STATE")
 
 
 class StackWatch(ProxyWatch):
-    """Watches the whole stack.
+    """Records frames of the full stack: proxies, replicated shards and Sentinels.
 
     Args:
-        lab: which.
+        lab: The lab to watch.
     """
 
     lab: Any
@@ -57,13 +57,13 @@ class StackWatch(ProxyWatch):
 
 
 class StackView(ProxyView):
-    """Clients, proxies, shards and Sentinels, and what happened on one time axis."""
+    """A view of clients, proxies, shards and Sentinels, with a timeline of events."""
 
     watch: StackWatch
     watched_by = StackWatch
 
     def rows(self) -> list[list[Control]]:
-        """Controls for a node, for a link, for time, for a client."""
+        """Return the controls for nodes, links, time and a client."""
         return [
             self.node_row(),
             self.link_row(),
@@ -82,7 +82,7 @@ class StackView(ProxyView):
         return [each.name for each in (*lab.proxies, *lab.servers, *lab.sentinels)]
 
     def _links(self) -> list[str]:
-        """Those between the client, the proxies, and the servers."""
+        """Return the links between the client, the proxies and the servers."""
         lab = self.watch.lab
         pairs = [("client", proxy.name) for proxy in lab.proxies]
         pairs += combinations([proxy.name for proxy in lab.proxies], 2)
@@ -91,12 +91,11 @@ class StackView(ProxyView):
 
 
 def vrrp(lab: StackLab | None = None, proxy: Any = None) -> StatesView:
-    """The states of a router that shares an address, as the table has them.
+    """Return a diagram of the VRRP state machine, drawn from its transition table.
 
     Args:
-        lab: A lab, to walk through what the keepalived of a proxy has logged. None draws the table
-            alone.
-        proxy: Which proxy. None is the first one.
+        lab: A lab whose keepalived log is stepped through. None draws only the state machine.
+        proxy: The proxy whose log is used. None means the first.
     """
     machine = {
         state.value: {
@@ -119,5 +118,5 @@ def vrrp(lab: StackLab | None = None, proxy: Any = None) -> StatesView:
 
 
 def _state_of(node: Any) -> str:
-    """How a node is; "silent" if it runs and does not answer."""
+    """Return a node's process state, or "silent" if it is running but does not answer."""
     return "silent" if node.state == "running" and not node.up else str(node.state)

@@ -1,7 +1,7 @@
-"""The stale-read meter: what share of the reads from a replica is out of date, and by how much.
+"""The stale-read meter: what share of a replica's reads are out of date, and by how much.
 
-The experiment is `redislab.labs.staleness`; the meter injects the lag, shows what comes of it as it
-comes, and keeps one run after the other. Beside what was measured stands what the law says.
+The experiment is in `redislab.labs.staleness`. The meter injects the lag, shows the results as they
+arrive, and keeps all runs in sequence. The predicted share is shown beside the measured one.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from redislab.views.errors import require_open
 from redislab.views.fallback import fallback_for, line_chart_svg, table_html
 from redislab.views.recording import Frame, Json, Recorder, Recording
 
-RECENT_MAX = 160  # reads of one frame that are drawn as dots
+RECENT_MAX = 160  # reads per frame that are drawn as dots
 LAGS_MS = (0, 1, 2, 5, 10, 20, 50, 100, 200, 500)
 RATES = (1, 2, 5, 10, 20, 50)
 WIDE = "min(100%, 26rem)"
@@ -25,7 +25,7 @@ WIDE = "min(100%, 26rem)"
 
 @dataclass(frozen=True)
 class Run:
-    """One run of the meter: the lag in seconds, writes a second to each key, and what was read."""
+    """One run of the meter: the lag in seconds, writes per second to each key, and the reads."""
 
     lag: float
     rate: float
@@ -33,21 +33,21 @@ class Run:
 
     @property
     def expected(self) -> float:
-        """The share of stale reads that the law says, 0 to 1."""
+        """The predicted share of stale reads, from 0 to 1."""
         return law(self.rate, self.lag)
 
 
 class StaleReadMeter(View):
-    """Measures stale reads of one replica of a lab, at any lag.
+    """Measures the stale reads of one replica at a chosen replication lag.
 
     Args:
-        lab: a master and its replicas.
-        replica: which one to read from; None is the first.
-        seconds: how long a run takes, on the lab's clock.
-        keys: how many keys are written and read.
+        lab: A master and its replicas.
+        replica: The replica to read from; None means the first.
+        seconds: The duration of a run, on the lab's clock.
+        keys: The number of keys that are written and read.
 
     Attributes:
-        runs: what was measured so far.
+        runs: The measurements so far.
     """
 
     def __init__(
@@ -63,7 +63,7 @@ class StaleReadMeter(View):
         self.seconds = seconds
         self.keys = keys
         self.runs: list[Run] = []
-        self._began = 0.0  # where the current run begins on the recording's own time
+        self._began = 0.0  # start of the current run on the recording's time axis
         super().__init__(
             Recorder(
                 "stale",
@@ -76,11 +76,11 @@ class StaleReadMeter(View):
         self.in_cells_only = lab.world == "sim"
 
     def measure(self, lag: float, rate: float = 10.0) -> Run:
-        """Let the replica be late, write and read, and count.
+        """Delay the replica's link, write and read keys, and count the stale reads.
 
         Args:
-            lag: seconds that everything takes longer from the master to the replica.
-            rate: writes a second to each key, at random moments.
+            lag: The added latency from the master to the replica, in seconds.
+            rate: Writes per second to each key, at random times.
         """
         master = self.lab.master
         self.lab.delay(master, self.replica, lag)
@@ -106,7 +106,7 @@ class StaleReadMeter(View):
         return self.runs[-1]
 
     def rows(self) -> list[list[Control]]:
-        """How late the replica is, how often each key is written; measure."""
+        """Return the sliders for lag and write rate, and the measure button."""
         lags = [(f"{lag} ms", lag / 1000) for lag in LAGS_MS]
         rates = [(f"{rate} a second", float(rate)) for rate in RATES]
         return [

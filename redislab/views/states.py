@@ -1,11 +1,11 @@
-"""State machines as pictures, drawn from the tables that the code runs on.
+"""State machine diagrams, drawn from the transition tables that the code runs on.
 
-`StatesView` takes a table {state: {answer: next state}} with names for both, and draws it; given
-the steps of a real run it walks through them. `handshake` does so for the way in which a replica
-meets its master (`server/replication/handshake.py`), and reads the steps off a journal's messages,
-with the functions by which the replica itself reads them. `failover` does so for the way in which
-a Sentinel replaces a master (`sentinel/failover.py`), and reads the steps off the lines that the
-table says are told of each. `election` and `slot_migration` draw the two tables of a cluster.
+`StatesView` draws a table {state: {answer: next state}} of names, and can step through the
+transitions of a real run. `handshake` draws the replication handshake
+(`server/replication/handshake.py`) and derives the transitions from a journal's messages, with the
+same functions that the replica uses. `failover` draws a Sentinel failover (`sentinel/failover.py`)
+and derives the transitions from the log lines that the table lists for each. `election` and
+`slot_migration` draw the two tables of Redis Cluster.
 """
 
 from __future__ import annotations
@@ -38,19 +38,19 @@ from redislab.worlds.base import Event
 from redislab.worlds.sim.journal import Message
 
 Machine = Mapping[str, Mapping[str, str]]
-"""{state: {answer: next state}}."""
+"""A transition table: {state: {answer: next state}}."""
 
 
 @dataclass(frozen=True)
 class Walk:
-    """One step of a run through a machine.
+    """One transition in a run of a state machine.
 
     Attributes:
-        time: in seconds.
-        state: the state that is entered.
-        before: the state that was left; "" for the first.
-        answer: what led from one to the other.
-        detail: the words that were said, or anything else worth telling.
+        time: The time, in seconds.
+        state: The state that is entered.
+        before: The state that was left; "" for the first.
+        answer: The input that triggered the transition.
+        detail: The message text, or other detail.
     """
 
     time: float
@@ -61,13 +61,13 @@ class Walk:
 
 
 class StatesView(View):
-    """A state machine, and a run through it.
+    """A diagram of a state machine, optionally with a run to step through.
 
     Args:
-        machine: the table.
-        title: the title, also for a screen reader.
-        says: what is said on entering a state.
-        walk: the steps of a run; none is a picture without a replay.
+        machine: The transition table.
+        title: The title, also used by screen readers.
+        says: The caption of each state, such as the command sent on entering it.
+        walk: The transitions of a run; if empty, the diagram is static.
     """
 
     def __init__(
@@ -99,13 +99,13 @@ class StatesView(View):
 def handshake(
     lab: Any = None, replica: Any = None, *, since: float = 0.0, title: str = ""
 ) -> StatesView:
-    """The handshake between a replica and its master, as its table has it.
+    """Return a diagram of the replication handshake, drawn from its transition table.
 
     Args:
-        lab: a lab in `sim`, to walk through what its journal tells; None draws the table alone.
-        replica: whose handshake to follow.
-        since: from when on, in seconds.
-        title: the title; one is made if empty.
+        lab: A lab in `sim` whose journal is stepped through; None draws only the state machine.
+        replica: The replica whose handshake is followed.
+        since: Ignore messages before this time, in seconds.
+        title: The title; a default is used if empty.
     """
     machine = {
         step.value: {answer.value: target.value for answer, target in answers.items()}
@@ -122,14 +122,14 @@ def handshake(
 
 
 def walk_handshake(messages: Iterable[Message], replica: str, *, since: float = 0.0) -> list[Walk]:
-    """The states that a replica went through, read off the messages of a simulation.
+    """Derive a replica's handshake transitions from the messages of a simulation.
 
-    A replica opens no connections but those to its master. What the master answers is read with
-    `classify` and led on with `advance`, as the replica does itself.
+    A replica opens connections only to its master. The master's replies are interpreted with
+    `classify` and `advance`, as the replica itself does.
     """
     walk: list[Walk] = []
     step, connection = Step.CONNECT, -1
-    asked: list[Step] = []  # questions that were sent and not answered yet
+    asked: list[Step] = []  # commands that were sent and not yet answered
     for message in messages:
         if message.sent < since:
             continue
@@ -154,7 +154,7 @@ def walk_handshake(messages: Iterable[Message], replica: str, *, since: float = 
             for line in message.data.split(b"\r\n"):
                 if not line or not asked or step not in HANDSHAKE:
                     continue
-                # What was not asked was not sent: a lab without a password sends no AUTH.
+                # Skip steps whose command was not sent: a lab without a password sends no AUTH.
                 while step in HANDSHAKE and step is not asked[0]:
                     step = _answer(walk, arrived, step, Answer.YES, "not asked")
                 asked.pop(0)
@@ -173,13 +173,14 @@ _BY_WORD = {
 
 
 def failover(lab: Any = None, sentinel: Any = None, *, title: str = "") -> StatesView:
-    """A failover, as the table has it by which a Sentinel carries it out.
+    """Return a diagram of the Sentinel failover state machine, drawn from its transition table.
 
     Args:
-        lab: a lab with Sentinels, in any world, to walk through what their logs tell; None draws
-            the table alone.
-        sentinel: whose failovers to follow; None is the one that was elected last, or the first.
-        title: the title; one is made if empty.
+        lab: A Sentinel lab, in any world, whose logs are stepped through; None draws only the state
+            machine.
+        sentinel: The Sentinel whose failovers are followed; None means the last elected leader, or
+            else the first Sentinel.
+        title: The title; a default is used if empty.
     """
     machine = {
         state.value: {outcome.value: way.target.value for outcome, way in stage.ways.items()}
@@ -198,7 +199,7 @@ def failover(lab: Any = None, sentinel: Any = None, *, title: str = "") -> State
 
 
 def election(*, title: str = "How a replica is elected") -> StatesView:
-    """A replica's election in a cluster, as the table has it that the replica follows."""
+    """Return a diagram of a cluster replica's election, drawn from its transition table."""
     machine = {
         stage.value: {outcome.value: target.value for outcome, target in step.ways.items()}
         for stage, step in ELECTION.items()
@@ -214,10 +215,10 @@ _PATHS = {
 
 
 def slot_migration(end: Literal["source", "target"], *, title: str = "") -> StatesView:
-    """What CLUSTER SETSLOT does to a slot at one end of a move: the ways into and out of the move.
+    """Return a diagram of the CLUSTER SETSLOT transitions at one end of a slot migration.
 
     Raises:
-        ValueError: there is no such end.
+        ValueError: `end` is neither "source" nor "target".
     """
     if end not in _PATHS:
         raise ValueError(f"the ends of a move are 'source' and 'target', not {end!r}")
@@ -235,10 +236,11 @@ def slot_migration(end: Literal["source", "target"], *, title: str = "") -> Stat
 
 
 def walk_failover(events: Iterable[Event], sentinel: str) -> list[Walk]:
-    """The states that a Sentinel's failovers went through, read off its events.
+    """Derive the transitions of a Sentinel's failovers from its events.
 
-    The first line that only one way out of a state tells of says that this way was gone; of a
-    failover that was overtaken, what overtook it does. A Sentinel that ends forgets its failover.
+    A transition is identified by the first log line that is unique to it among those leaving the
+    state. A superseded failover is identified by the event that superseded it. A Sentinel that
+    exits forgets its failover.
     """
     walk: list[Walk] = []
     state = FailoverState.NONE
@@ -262,19 +264,19 @@ _OVERTAKES = frozenset({"+config-update-from", "+reset-master"})
 
 
 def _outcome(state: FailoverState, kind: str) -> Outcome | None:
-    """What an event says has come of a state; None if it says nothing of it."""
+    """Return the outcome of a state that an event indicates, or None if it indicates none."""
     ways = FAILOVER[state].ways
     if kind in _OVERTAKES and Outcome.OVERTAKEN in ways:
         return Outcome.OVERTAKEN
     for outcome, way in ways.items():
-        # A new epoch is told of by those who only vote in it, too.
+        # Sentinels that only vote also log a new epoch.
         if any(line.kind == kind and line.about != "epoch" for line in way.lines):
             return outcome
     return None
 
 
 def _questions(data: bytes) -> list[Step]:
-    """The questions of the handshake that a replica's message asks."""
+    """Return the handshake steps for the commands in a replica's message."""
     found = []
     for words in RequestParser().feed(data):
         word = words[1] if words[0].lower() == b"replconf" else words[0]
@@ -294,7 +296,7 @@ def _answer(walk: list[Walk], time: float, step: Step, answer: Answer, detail: s
 
 
 def _line(data: bytes) -> str:
-    """A command as one line of words."""
+    """Return a RESP command as one line of words."""
     return " ".join(part.decode("latin-1") for part in data.split(b"\r\n")[2::2])
 
 

@@ -1,17 +1,17 @@
-"""Recordings as HTML that stands on its own: on the website, in an executed notebook, in a file.
+"""Render recordings as standalone HTML, for the website, executed notebooks and files.
 
-A fragment has three layers, and a page uses the best that it can:
+A fragment has three layers, and a page uses the best one that it can:
 
-1. What Python draws (`fallback`): a table and, where it says more, an SVG picture.  GitHub,
-   nbconvert without scripts, print and a reader whose browser runs no script see this.
-2. The recording as JSON, replayed by the JavaScript module of the site.  The page's own address
-   tells where that is: Sphinx writes the way to the site's root into `<html data-content_root>`,
-   and the files of `redislab/views/static/` are served below it at `STATIC_PATH`.
-3. The same module packed into the fragment, for pages without such files (a notebook opened in
-   JupyterLab, an HTML export).  `fragment(..., inline=False)` or `for_site` leaves it out.
+1. The static fallback (`fallback`): a table and, where useful, an SVG picture. This is what GitHub,
+   nbconvert without scripts, print, and browsers without JavaScript show.
+2. The recording as JSON, replayed by the site's JavaScript module. The module is located relative
+   to the page: Sphinx writes the path to the site's root into `<html data-content_root>`, and the
+   files of `redislab/views/static/` are served below it at `STATIC_PATH`.
+3. The same module embedded in the fragment, for pages without those files (a notebook opened in
+   JupyterLab, an HTML export). `fragment(..., inline=False)` or `for_site` omits it.
 
-No fragment has an id, so the same view may stand on a page twice; the short script at the end of
-each mounts all those that are not mounted yet.
+Fragments have no id, so the same view can appear twice on a page. The short script at the end of
+each fragment mounts all fragments that are not mounted yet.
 """
 
 from __future__ import annotations
@@ -29,9 +29,9 @@ STATIC_PATH = "_static/redislab/"
 _PACKED_OPEN = '<script type="text/plain" data-redislab-assets>'
 _WIDGET_VIEW = "application/vnd.jupyter.widget-view+json"
 
-# The site's module where there is a site; else the packed one of the fragments on the page. All
-# fragments queue on one promise, so that ten of them load one module, and none draws before the
-# files that its neighbor brought are unpacked.
+# Load the site's module if there is a site, or else the one embedded in the page's fragments. All
+# fragments chain on one promise, so the module is loaded once, and no fragment draws before the
+# files of the other fragments are unpacked.
 _BOOT = """\
 const root = document.documentElement.dataset.content_root;
 const packed = [...document.querySelectorAll("script[data-redislab-assets]:not([data-used])")];
@@ -58,11 +58,11 @@ window.redislabReady = (window.redislabReady ?? Promise.resolve(null)).then(load
 
 
 def recording_html(recording: Recording, *, inline: bool = True) -> str:
-    """An HTML fragment that replays the recording.
+    """Return an HTML fragment that replays the recording.
 
-    With `inline` the fragment carries the JavaScript (about 12 kB packed) and works on any page;
-    without, it works on a site that serves the static files at `STATIC_PATH`, and elsewhere shows
-    what Python drew.
+    With `inline`, the fragment embeds the JavaScript (about 12 kB packed) and works on any page.
+    Without it, the fragment works on a site that serves the static files at `STATIC_PATH`, and
+    shows the static fallback elsewhere.
     """
     data = recording.to_json().replace("<", "\\u003c")  # no "</script>" inside the script
     packed = f"{_PACKED_OPEN}{packed_assets(recording.kind)}</script>" if inline else ""
@@ -76,7 +76,7 @@ def recording_html(recording: Recording, *, inline: bool = True) -> str:
 
 
 def page_html(recording: Recording) -> str:
-    """A whole HTML page with one replay on it; one file, nothing else needed."""
+    """Return a complete, self-contained HTML page with one replay."""
     return (
         '<!doctype html><html lang="en"><head><meta charset="utf-8">'
         '<meta name="viewport" content="width=device-width, initial-scale=1">'
@@ -88,11 +88,10 @@ def page_html(recording: Recording) -> str:
 
 
 def for_site(notebook: MutableMapping[str, Any]) -> None:
-    """Make an executed notebook (nbformat 4, as parsed JSON) ready for the website, in place.
+    """Prepare an executed notebook (nbformat 4, as parsed JSON) for the website, in place.
 
-    Widgets of a kernel that is gone would be dead on the page: where an output has HTML beside
-    its widget, the HTML stays.  The state of the widgets goes, and so do the scripts that
-    fragments carry for pages without static files.
+    Widgets would not work without their kernel, so an output with both a widget and HTML keeps only
+    the HTML. The widget state and the scripts embedded in fragments are removed.
     """
     notebook.get("metadata", {}).pop("widgets", None)
     for cell in notebook.get("cells", []):
@@ -113,6 +112,6 @@ def _without_packed(text: str) -> str:
 
 
 def _words_for(recording: Recording) -> str:
-    """What a screen reader says of a view: its title, and the question it asks if it asks one."""
+    """Return a view's screen reader label: its title, and its question if it has one."""
     question = recording.meta.get("question")
     return f"{recording.title}: {question}" if isinstance(question, str) else recording.title

@@ -11,9 +11,9 @@ from redislab.views.fallback import cell_text, table_html
 
 @dataclass(frozen=True)
 class Table:
-    """Rows under a head; each cell is text, a number, a boolean or None.
+    """A table with a header row; each cell is text, a number, a boolean or None.
 
-    A column is set flush right where all its cells are numbers.
+    A column is right-aligned if all its cells are numbers.
     """
 
     head: tuple[str, ...]
@@ -21,7 +21,7 @@ class Table:
     caption: str = ""
 
     def __post_init__(self) -> None:
-        """Raise ValueError for a row that is longer or shorter than the head."""
+        """Raise ValueError if a row and the header differ in length."""
         for row in self.rows:
             if len(row) != len(self.head):
                 raise ValueError(f"a row of {len(row)} cells under a head of {len(self.head)}")
@@ -36,12 +36,12 @@ class Table:
 
     @property
     def texts(self) -> list[tuple[str, ...]]:
-        """The cells as they are shown."""
+        """The cells, formatted for display."""
         return [tuple(cell_text(cell) for cell in row) for row in self.rows]
 
     @property
     def number_columns(self) -> list[int]:
-        """The columns that hold nothing but numbers."""
+        """The indexes of the columns that hold only numbers."""
         return [
             at
             for at in range(len(self.head))

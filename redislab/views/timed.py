@@ -1,9 +1,9 @@
-"""What the views have in common whose time a reader lets run: buttons, and the steps of a clock.
+"""The base class for views with a playback clock: play and pause, speed, and time steps.
 
-In `sim` time stands still between cells, unless the reader lets it run. Then the drawing in the
-reader's browser is what drives it: ten times a second it asks for a step, and the kernel answers
-when it has taken it. So time runs only while somebody looks, at most as fast as the kernel can
-follow, and between two steps the kernel does whatever else there is to do, cells first.
+In `sim`, time is frozen between cells unless the reader starts playback. The drawing in the
+reader's browser then drives the clock: it requests a step ten times per second, and the kernel
+replies once it has run the step. So time advances only while the view is open, and no faster than
+the kernel can keep up. Between two steps the kernel handles its other work, cells first.
 """
 
 from __future__ import annotations
@@ -16,42 +16,42 @@ from redislab.views.controls import Control
 from redislab.views.display import View
 from redislab.views.recording import Recorder
 
-SPEEDS = (0.25, 0.5, 1.0, 2.0, 5.0, 10.0, 30.0, 60.0)  # seconds of the lab a second of the reader's
+SPEEDS = (0.25, 0.5, 1.0, 2.0, 5.0, 10.0, 30.0, 60.0)  # lab seconds per real second
 PLAY = "play time"
-TICK_SECONDS = 0.1  # of the reader's time, between two steps; redislab-view.js has it too
+TICK_SECONDS = 0.1  # real time between two steps; duplicated in redislab-view.js
 
 
 class TimedView(View, ABC):
-    """A view with rows of buttons, and with time that its reader may let run.
+    """A view with rows of buttons and a clock that the reader can play and pause.
 
     Args:
-        recorder: of what is shown.
-        steps_time: whether time passes only when it is told to.
+        recorder: The recorder to show.
+        steps_time: Whether time advances only on request.
     """
 
     def __init__(self, recorder: Recorder, *, steps_time: bool) -> None:
         super().__init__(recorder)
         self._steps_time = self.in_cells_only = steps_time
-        self._turn: int | None = None  # the number of the next step; None while time stands still
+        self._turn: int | None = None  # the number of the next step; None while paused
         self._turns = 0
 
     @property
     @abstractmethod
     def is_over(self) -> bool:
-        """Whether nothing more can happen: what is shown was closed."""
+        """Whether the view or its subject was closed, so that time cannot advance."""
 
     @abstractmethod
     def pass_time(self, seconds: float) -> None:
-        """Let a short time pass."""
+        """Advance time by one playback step."""
 
     def open_at(self, time: float) -> None:
-        """Let a page open on what was recorded at this time; seconds of the lab's clock."""
+        """Make a page open the recording at this time, in seconds of the lab's clock."""
         frames = self.recording.frames
         before = [at for at, frame in enumerate(frames) if frame.time <= time]
         self.recorder.set_meta(open=before[-1] if before else 0)
 
     def time_controls(self) -> list[Control]:
-        """Let time run or stand still, and how fast; none where it goes by itself."""
+        """Return the play and speed controls, or none if the lab runs in real time."""
         if not self._steps_time:
             return []
         speeds = [(f"{speed:g}\N{MULTIPLICATION SIGN}", speed) for speed in SPEEDS]
@@ -61,14 +61,14 @@ class TimedView(View, ABC):
         ]
 
     def play(self, speed: float | None = None) -> None:
-        """Let time run while somebody looks.
+        """Start playback, which advances time while the view is open.
 
         Args:
-            speed: seconds of the lab in one of the reader's, one of `SPEEDS`; None is as it was.
+            speed: Lab seconds per real second, one of `SPEEDS`; None keeps the current speed.
 
         Raises:
-            ValueError: there is no such speed.
-            RuntimeError: time is not in this view's hands.
+            ValueError: The speed is not in `SPEEDS`.
+            RuntimeError: The lab is closed or runs in real time.
         """
         if not self._steps_time or self.is_over:
             error = RuntimeError("this view cannot let time run: its lab is closed or in real time")
@@ -81,12 +81,12 @@ class TimedView(View, ABC):
         self._set_turn(self._turns)
 
     def hold(self) -> None:
-        """Let time stand still."""
+        """Pause playback."""
         if self._turn is not None:
             self._set_turn(None)
 
     def greeting(self) -> dict[str, Any]:
-        """Whether time runs, and which step is asked for next."""
+        """Return the "clock" message: the number of the next step, or None while paused."""
         return {"type": "clock", "turn": self._turn}
 
     def _set_turn(self, turn: int | None) -> None:
@@ -96,18 +96,18 @@ class TimedView(View, ABC):
         self.send(self.greeting())
 
     def _play_or_pause(self) -> None:
-        # Like a step, it leaves what the last button has said.
+        # Like a step, this keeps the last button's error.
         self.act(PLAY, self.play if self._turn is None else self.hold, clears=False)
 
     def take_step(self, turn: object) -> None:
-        """A drawing asks for a step; of several that are open, the first one is heard."""
+        """Run a requested step; duplicate requests from other front ends are ignored."""
         if self._turn is None or turn != self._turn:
             return
         if self.is_over:
             self.hold()
             return
         speed = float(self.panel["speed"].value) if "speed" in self.panel else 1.0
-        # A step that goes well leaves what the last button has said.
+        # A successful step keeps the last button's error.
         if not self.act(PLAY, lambda: self.pass_time(speed * TICK_SECONDS), clears=False):
             self.hold()
             return

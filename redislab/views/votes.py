@@ -1,9 +1,8 @@
-"""A vote of Sentinels as a space-time diagram: who asks whom in which epoch, and what is answered.
+"""A space-time diagram of a Sentinel leader election: vote requests, epochs and replies.
 
-It shows of a simulation what Sentinels say to each other about a master that may be down, `SENTINEL
-IS-MASTER-DOWN-BY-ADDR` and its replies, with names in the place of IDs, and what each logs of it.
-What they say all the time (PING, their hellos) is left out, and so is what a Sentinel asks
-another, or answers it, in the same words as before: they ask again every second.
+It shows the `SENTINEL IS-MASTER-DOWN-BY-ADDR` requests and replies of a simulation, with names in
+place of IDs, and the related log events. Periodic traffic (PING, hello messages) is omitted. So are
+requests and replies that repeat the previous one, because Sentinels ask again every second.
 """
 
 from __future__ import annotations
@@ -21,7 +20,7 @@ from redislab.worlds.base import Event
 if TYPE_CHECKING:
     from redislab.worlds.sim.journal import Message
 
-# What a vote's story needs, of all that Sentinels log.
+# The Sentinel log events that are relevant to an election.
 TOLD = (
     "+sdown",
     "+odown",
@@ -45,17 +44,17 @@ def votes(
     told: Sequence[str] = TOLD,
     title: str = "How the Sentinels vote",
 ) -> SpaceTimeView:
-    """What Sentinels asked and answered about a master, and what they logged.
+    """Return a diagram of the Sentinels' requests, replies and log events about a master.
 
     Args:
-        lab: in `sim`.
-        since: leave out what was before, in seconds of the lab's clock.
-        until: and what was after.
-        told: the kinds of events to show.
-        title: the title, also for a screen reader.
+        lab: A Sentinel lab in `sim`.
+        since: Omit entries before this time, in seconds of the lab's clock.
+        until: Omit entries after this time.
+        told: The kinds of events to show.
+        title: The title, also used by screen readers.
 
     Raises:
-        ValueError: nothing was said then, or more than a diagram can show.
+        ValueError: The interval has no entries, or more than a diagram can show.
     """
     names = {each.id: each.name for each in lab.snapshot().sentinels if each.id}
     servers = {f"{each.host} {each.port}": each.name for each in lab.servers}
@@ -79,10 +78,10 @@ def votes(
 
 
 def without_repeats(shown: Iterable[Entry]) -> Iterator[Entry]:
-    """The same entries, but for questions and answers that were the same the time before."""
+    """Yield the entries, omitting requests and replies that repeat the previous one."""
     before: dict[tuple[str, str, int], str] = {}
     for one in shown:
-        # Between two Sentinels there are two connections, each with questions one way.
+        # Two Sentinels have two connections, each with requests in one direction.
         said = (one.source, one.target, one.connection)
         if one.kind == "event" or before.get(said) != one.text:
             yield one
@@ -90,11 +89,11 @@ def without_repeats(shown: Iterable[Entry]) -> Iterator[Entry]:
 
 
 def describe_vote(message: Message, names: Mapping[str, str]) -> Label | None:
-    """What a message says about a master that may be down; None for anything else.
+    """Label an IS-MASTER-DOWN-BY-ADDR request or reply; return None for any other message.
 
     Args:
-        message: between Sentinels.
-        names: of the Sentinels by their IDs.
+        message: A message between Sentinels.
+        names: The Sentinels' names, by ID.
     """
     if message.kind != "data":
         return None
@@ -132,13 +131,13 @@ def _answer(data: bytes, names: Mapping[str, str]) -> Label | None:
 
 
 def is_answer(reply: Reply) -> bool:
-    """Whether a reply is one to IS-MASTER-DOWN-BY-ADDR: down or not, a vote, and its epoch."""
+    """Return whether a reply answers IS-MASTER-DOWN-BY-ADDR: down flag, vote and epoch."""
     items = reply.items
     return items is not None and [item.kind for item in items] == [INTEGER, "$", INTEGER]
 
 
 def _detail(event: Event, names: Mapping[str, str], servers: Mapping[str, str]) -> str:
-    """The rest of an event's line, without the address of the master, which all are about."""
+    """Return an event's detail without the master's address, which all events share."""
     if event.kind in {"+sdown", "+try-failover", "+elected-leader", "-failover-abort-not-elected"}:
         return ""
     if event.kind == "+odown":
@@ -150,7 +149,7 @@ def _detail(event: Event, names: Mapping[str, str], servers: Mapping[str, str]) 
 
 
 def _order(entry: Message | Event) -> tuple[float, int]:
-    """What happens at one moment: what is logged, what is sent, and one's own vote comes last."""
+    """Return a sort key: by time, then log events, messages, and a Sentinel's own vote last."""
     if not isinstance(entry, Event):
         return entry.sent, 1
     is_own = entry.kind == "+vote-for-leader" and entry.detail.split(" ")[0] == entry.node

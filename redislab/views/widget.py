@@ -1,8 +1,8 @@
-"""A view in a notebook: ipywidgets for its controls, and an anywidget for its drawing.
+"""The notebook front end of a view: ipywidgets for its controls, anywidget for its drawing.
 
-The drawing's JavaScript is the one that replays recordings. The widget's state holds the recording,
-so a notebook that was saved with its widgets still replays without a kernel. With a kernel, what is
-new travels through a channel, and a drawing that opens late asks for everything so far.
+The drawing uses the same JavaScript that replays recordings. The widget's state holds the
+recording, so a notebook saved with its widgets still replays without a kernel. With a kernel,
+updates travel through a channel, and a drawing that opens late requests the full recording.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ Command = dict[str, Any]
 
 
 class ReplayWidget(anywidget.AnyWidget):
-    """Shows the recording of a view, and lets it grow."""
+    """The widget that draws a view's recording and receives its updates."""
 
     _esm = asset(CORE)
     _css = asset(STYLE)
@@ -42,7 +42,7 @@ class ReplayWidget(anywidget.AnyWidget):
         self.on_msg(self._on_message)
 
     def keep(self) -> None:
-        """Put the recording so far into the state that a notebook saves."""
+        """Store the recording so far in the widget state that a notebook saves."""
         self.recording = self._view.recording.to_json()
 
     def _on_message(self, _widget: object, message: Command, _buffers: object) -> None:
@@ -50,11 +50,11 @@ class ReplayWidget(anywidget.AnyWidget):
 
 
 def fields(panel: Panel, take: Callable[[Command], object]) -> list[Any]:
-    """The controls of a panel as ipywidgets: its rows, and the line that says what went wrong.
+    """Return a panel's controls as ipywidgets: one per row, plus the error line.
 
     Args:
-        panel: the controls, whose changes the widgets follow.
-        take: takes what a reader does, as `Panel.obey` does.
+        panel: The controls, whose changes the widgets mirror.
+        take: Called with each command from the reader, like `Panel.handle_command`.
     """
     made = {each.name: _field(each, take) for row in panel.rows for each in row}
     said = ipywidgets.HTML()
@@ -71,12 +71,12 @@ def fields(panel: Panel, take: Callable[[Command], object]) -> list[Any]:
 
 
 class _Field:
-    """A control's widget, and the way between the two."""
+    """A two-way binding between a control and its widget."""
 
     def __init__(self, control: Control, widget: Any, take: Callable[[Command], object]) -> None:
         self._control = control
         self._take = take
-        self._follows = False  # it is Python that sets the widget now, and not its reader
+        self._follows = False  # true while Python, not the reader, sets the widget
         self.widget = widget
         if control.kind == "button":
             widget.on_click(lambda _: take({"type": "press", "control": control.name}))
@@ -84,7 +84,7 @@ class _Field:
             widget.observe(self._set, names="value")
 
     def follow(self, change: Command) -> None:
-        """Let the widget show what has changed."""
+        """Apply a change of the control to the widget."""
         self._follows = True
         try:
             if "label" in change:
@@ -118,19 +118,19 @@ def _field(control: Control, take: Callable[[Command], object]) -> _Field:
 
 
 def _button(**given: Any) -> Any:
-    """A button as wide as its label."""
+    """Return a button as wide as its label."""
     return ipywidgets.Button(**{"layout": ipywidgets.Layout(width="auto"), **given})
 
 
 def _slider(**given: Any) -> Any:
-    """A slider that tells where it was let go."""
+    """Return a slider that reports its value only on release."""
     return ipywidgets.SelectionSlider(
         continuous_update=False, style={"description_width": "initial"}, **given
     )
 
 
 def _toggle(**given: Any) -> Any:
-    # Narrower, and a notebook cuts one letter off, or runs two names together.
+    # Any narrower, and a notebook clips a letter or runs two names together.
     return ipywidgets.ToggleButtons(
         style={"button_width": "3.4em"}, layout=ipywidgets.Layout(margin="0 12px 4px 0"), **given
     )
@@ -153,19 +153,19 @@ _MAKERS: dict[str, Callable[..., Any]] = {
 
 
 def _options(control: Control) -> list[Any]:
-    """The options as ipywidgets has them: values that are their own labels stand alone."""
+    """Return the options for ipywidgets, as bare values if each is its own label."""
     if all(label == str(value) for label, value in control.options):
         return control.values
     return list(control.options)
 
 
 def _row(items: Sequence[Any]) -> Any:
-    """Widgets beside each other, and below where there is no room."""
+    """Return a row of widgets that wraps when there is no room."""
     return ipywidgets.Box(items, layout=ipywidgets.Layout(display="flex", flex_flow="row wrap"))
 
 
 def _complaint(label: str, said: str) -> str:
-    """What went wrong, as HTML that a screen reader reads out."""
+    """Return an error as HTML that a screen reader announces."""
     if not said:
         return ""
     return f'<span role="alert"><b>{html.escape(label)}</b>: {html.escape(said)}</span>'

@@ -1,9 +1,10 @@
-"""The view of a conversation in RESP: every byte of a request and its reply, explained.
+"""The RESP view: every byte of a request and its reply, explained.
 
-`explain` takes bytes apart without judging what they mean, as far as they have arrived; it follows
-the protocol specification of RESP2 and RESP3 and the inline form that Redis accepts beside it.
-`Conversation` holds the talk with one node and needs only a function that sends bytes and
-returns bytes, so it works on a socket of any world; `WireView` shows it and lets the reader type.
+`explain` splits the bytes received so far into segments, without interpreting the command. It
+follows the RESP2 and RESP3 specifications, and the inline commands that Redis also accepts.
+`Conversation` records the exchange with one node. It needs only a function that sends bytes and
+returns bytes, so it works on a socket of any world. `WireView` shows it and lets the reader type
+commands.
 """
 
 from __future__ import annotations
@@ -25,10 +26,10 @@ from redislab.wire.resp import bulks
 Role = Literal["type", "length", "value", "error", "crlf", "rest"]
 
 CRLF = b"\r\n"
-SHOWN_MAX = 64  # bytes of one segment that a page shows; the length tells the rest
+SHOWN_MAX = 64  # bytes shown per segment; the full size is given separately
 TALK_TIMEOUT = 5.0  # seconds to wait for a reply, on the lab's clock
 
-# What the first byte of a value says, for those whose value stands on the same line.
+# Descriptions by type byte, for types whose value is on the same line.
 _LINE_TYPES: dict[bytes, tuple[str, str]] = {
     b"+": ("a simple string follows, up to the end of the line", "the text"),
     b"-": ("an error follows, up to the end of the line", "the error: a code, then words"),
@@ -38,13 +39,13 @@ _LINE_TYPES: dict[bytes, tuple[str, str]] = {
     b"#": ("a boolean follows (RESP3): t or f", "true or false"),
     b"(": ("a big number follows (RESP3)", "the number"),
 }
-# Those that begin with a length in bytes.
+# Types that start with a length in bytes.
 _BULK_TYPES: dict[bytes, tuple[str, str]] = {
     b"$": ("a bulk string follows: first its length, then its bytes", "bytes of the string"),
     b"!": ("a bulk error follows (RESP3): first its length", "bytes of the error"),
     b"=": ("a verbatim string follows (RESP3): first its length", "bytes: format, colon, text"),
 }
-# Those that begin with a number of members, and how many values one member is.
+# Types that start with a member count, and the number of values per member.
 _AGGREGATE_TYPES: dict[bytes, tuple[str, str, int]] = {
     b"*": ("an array follows: first how many elements it has", "element", 1),
     b"~": ("a set follows (RESP3): first how many members it has", "member", 1),
@@ -56,10 +57,10 @@ _AGGREGATE_TYPES: dict[bytes, tuple[str, str, int]] = {
 
 @dataclass(frozen=True)
 class Segment:
-    """A run of bytes that means one thing.
+    """A run of bytes with one role in the protocol.
 
-    `start` is the offset of the first byte in the stream; `role` is what the bytes are for; `text`
-    says it in words; `depth` counts the arrays around them.
+    `start` is the offset of the first byte in the stream, `role` is the purpose of the bytes,
+    `text` explains it in words, and `depth` is the number of enclosing aggregates.
     """
 
     start: int
@@ -70,24 +71,24 @@ class Segment:
 
 
 def explain(data: bytes, *, request: bool = False) -> list[Segment]:
-    """Take RESP bytes apart; the segments put together are `data` again, whatever it is.
+    """Split any bytes into explained RESP segments that concatenate to `data`.
 
-    `request` says that a client sent them: then the first element of an array is the command's
-    name, and a line that does not begin with `*` is an inline command.  What has not arrived
-    completely, or is no RESP, comes as a last segment of role "rest".
+    `request` means that a client sent the bytes: the first element of an array is then the command
+    name, and a line that does not begin with `*` is an inline command. Incomplete or invalid input
+    becomes a final segment with the role "rest".
     """
     return _Scanner(data, request=request).run()
 
 
 class _Scanner:
-    """Walks over the bytes once; open aggregates wait on a stack, so nesting needs no recursion."""
+    """A single-pass RESP scanner that keeps open aggregates on a stack instead of recursing."""
 
     def __init__(self, data: bytes, *, request: bool) -> None:
         self.data = data
         self.request = request
         self.at = 0
         self.segments: list[Segment] = []
-        self.open: list[tuple[str, int, int]] = []  # (what a member is called, how many, how far)
+        self.open: list[tuple[str, int, int]] = []  # (member name, total values, values done)
 
     def run(self) -> list[Segment]:
         while self.at < len(self.data):
@@ -102,7 +103,7 @@ class _Scanner:
         return self.segments
 
     def _value(self) -> bool:
-        """Take one value or the head of an aggregate; False if it is not all there."""
+        """Consume one value or an aggregate header; return False if it is incomplete."""
         kind = self.data[self.at : self.at + 1]
         if self.request and not self.open and kind != b"*":
             return self._inline()
@@ -126,7 +127,7 @@ class _Scanner:
         return True
 
     def _length(self, kind: bytes, about: str, unit: str) -> int | None:
-        """Take the type, the number and the CRLF behind it; None if there is no number."""
+        """Consume the type byte, the length and its CRLF; return None if there is no length."""
         end = self.data.find(CRLF, self.at)
         digits = self.data[self.at + 1 : end] if end > 0 else b""
         if not digits.removeprefix(b"-").isdigit():
@@ -186,7 +187,7 @@ class _Scanner:
         self._take(self.data[self.at : self.at + 2], "crlf", f"CR LF (0d 0a): {text}")
 
     def _member(self) -> str:
-        """What the value is to the aggregate around it, in words."""
+        """Describe the current value's position in its enclosing aggregate."""
         if not self.open:
             return ""
         member, total, done = self.open[-1]
@@ -217,7 +218,7 @@ class _Scanner:
 
 
 def printable(data: bytes) -> str:
-    """Bytes as text: what is printable ASCII as it is, the rest as escapes."""
+    """Return bytes as text, escaping everything except printable ASCII."""
     return "".join(
         chr(byte) if 32 <= byte < 127 and byte != 92 else _ESCAPES.get(byte, f"\\x{byte:02x}")
         for byte in data
@@ -228,7 +229,7 @@ _ESCAPES = {13: "\\r", 10: "\\n", 9: "\\t", 92: "\\\\"}
 
 
 def segment_to_plain(segment: Segment) -> dict[str, Json]:
-    """A segment as a frame carries it; long data is cut, its size is not."""
+    """Return a segment as JSON data for a frame, with long data truncated but its full size."""
     shown = segment.data[:SHOWN_MAX]
     plain: dict[str, Json] = {
         "text": printable(shown),
@@ -246,9 +247,9 @@ Talk = Callable[[bytes], bytes]
 
 
 class Conversation:
-    """A talk with one node: what was sent, what came back, byte for byte.
+    """A byte-exact record of the requests to one node and its replies.
 
-    `talk` sends bytes and returns the reply's; `now` gives the lab's time in seconds.
+    `talk` sends bytes and returns the reply bytes; `now` returns the lab's time in seconds.
     """
 
     def __init__(self, talk: Talk, *, now: Callable[[], float], node: str = "redis") -> None:
@@ -263,10 +264,10 @@ class Conversation:
         )
 
     def say(self, command: str | Sequence[str | bytes]) -> bytes:
-        """Send a command as an array of bulk strings; returns the bytes of the reply.
+        """Send a command as an array of bulk strings and return the reply bytes.
 
-        A string is split as redis-cli splits a line.  Raises ValueError for unbalanced quotes
-        and for an empty command.
+        A string is split as redis-cli splits a line. Raises ValueError for unbalanced quotes or an
+        empty command.
         """
         words: list[bytes] | None
         if isinstance(command, str):
@@ -282,7 +283,7 @@ class Conversation:
         return self.say_bytes(bulks(words), label)
 
     def say_bytes(self, data: bytes, label: str = "") -> bytes:
-        """Send bytes as they are (an inline command, a pipeline); returns the reply's bytes."""
+        """Send raw bytes (an inline command, a pipeline) and return the reply bytes."""
         self._add("request", data, label or printable(data[:SHOWN_MAX]))
         reply = self._talk(data)
         self._add("reply", reply, "")
@@ -303,11 +304,11 @@ _RECONNECTS = "The next command opens a new connection."
 
 
 def client_talk(client: Any) -> Talk:
-    """Speak raw bytes over a connection of a redis-py client, in any world.
+    """Return a function that exchanges raw bytes over a redis-py connection, in any world.
 
-    Make the client with `protocol=2` and `driver_info=None`, so that the connection says nothing
-    by itself.  The talk raises what the connection raises; a reply that does not come within
-    `TALK_TIMEOUT` gives what has arrived.
+    Create the client with `protocol=2` and `driver_info=None`, so that the connection sends no
+    handshake. The function raises the connection's exceptions. If a reply takes longer than
+    `TALK_TIMEOUT`, it returns the bytes received so far.
     """
     pool = client.connection_pool
     connection = pool.get_connection()
@@ -349,7 +350,7 @@ def client_talk(client: Any) -> Talk:
 
 
 class WireView(View):
-    """The conversation in a notebook; the reader types a command and sees the bytes.
+    """A notebook view in which the reader types a command and sees its RESP bytes.
 
     `lab` is any lab with one node.
     """
@@ -364,15 +365,15 @@ class WireView(View):
         self.in_cells_only = lab.world == "sim"
 
     def say(self, command: str | Sequence[str | bytes]) -> bytes:
-        """Send a command and show it; returns the bytes of the reply."""
+        """Send a command, show it, and return the reply bytes."""
         return self.conversation.say(command)
 
     def say_bytes(self, data: bytes) -> bytes:
-        """Send bytes as they are and show them; returns the bytes of the reply."""
+        """Send raw bytes, show them, and return the reply bytes."""
         return self.conversation.say_bytes(data)
 
     def receive(self, message: dict[str, Any]) -> None:
-        """Do what the reader typed; what goes wrong is shown under the field."""
+        """Send the command that the reader typed, and show any error under the field."""
         if self._lab.closed:
             self.tell("The lab is closed: run its cell again.")
             return

@@ -1,4 +1,4 @@
-"""What views have in common whose lab has clients that account for every write."""
+"""Base classes for views of labs whose clients track the outcome of every write."""
 
 from __future__ import annotations
 
@@ -9,14 +9,14 @@ from redislab.labs.writer import Lost
 from redislab.views.controls import Control
 from redislab.views.scenarios import AnyLab, ScenarioView, ScenarioWatch
 
-WRITE_RATE = 20.0  # writes a second, of the client that the button starts
+WRITE_RATE = 20.0  # writes per second of the client that the button starts
 
 
 class WriterWatch(ScenarioWatch[AnyLab]):
-    """Watches a lab, and starts and questions its clients."""
+    """A watch that can start writing clients and check them for lost writes."""
 
     def start_writer(self, rate: float = WRITE_RATE) -> Any:
-        """Start a client that writes, `rate` times a second."""
+        """Start a client that writes `rate` times per second."""
         lab: Any = self.lab
         self.sample()
         writer = lab.writer(rate=rate)
@@ -24,23 +24,23 @@ class WriterWatch(ScenarioWatch[AnyLab]):
         return writer
 
     def find_lost(self) -> list[Lost]:
-        """Which acknowledged writes are gone."""
+        """Return the acknowledged writes that were lost."""
         raise NotImplementedError
 
 
 class WriterView(ScenarioView[AnyLab]):
-    """A view with buttons for such clients."""
+    """A view with buttons to start a writing client and to find lost writes."""
 
     watch: WriterWatch[AnyLab]
 
     def writer_buttons(self, how: str) -> list[Control]:
-        """Start a client, and look for lost writes; `how` says in which way."""
+        """Return the buttons that start a client and find lost writes (tooltip: `find_hint`)."""
         return [
             self.button("start a client", self._start_writer, "one that writes"),
             self.button("find lost writes", self._find_lost, how),
         ]
 
-    # Not those of the watch itself: after a fork it is another one.
+    # The buttons do not bind the watch's methods directly, because a fork replaces the watch.
     def _start_writer(self) -> None:
         self.watch.start_writer()
 

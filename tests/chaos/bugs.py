@@ -22,13 +22,13 @@ from redislab.server.replication.masterside import MasterSide
 
 
 class Bug(NamedTuple):
-    """A bug, and how to find it.
+    """A planted bug, and the schedules that should detect it.
 
     Attributes:
-        plant: takes a `monkeypatch`.
-        lab, seed: the schedule to try first.
-        finding: a regular expression for the failure that names the bug.
-        incident: further seeds are tried only if their schedules have one of this kind.
+        plant: Injects the bug, given a `monkeypatch`.
+        lab, seed: The schedule to try first.
+        finding: A regular expression for the failure message that identifies the bug.
+        incident: Further seeds are tried only if their schedules have an incident of this kind.
     """
 
     plant: Callable
@@ -66,7 +66,7 @@ def partial_resync_past_the_fork(monkeypatch):
 
 @bug(r"are at offset \d+ of one history, but differ", "lagging_failover", sentinel=131)
 def partial_resync_skips_the_backlog(monkeypatch):
-    """The replica is counted up to the master's offset, but gets newlines for what it missed."""
+    """The replica's offset catches up with the master's, but it gets newlines for missed data."""
     since = Backlog.since
     monkeypatch.setattr(Backlog, "since", lambda self, offset: b"\n" * len(since(self, offset)))
 

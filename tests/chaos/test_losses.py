@@ -1,4 +1,4 @@
-"""A failover explains a loss only if the write had not reached the successor."""
+"""Tests that a failover explains a loss only if the write had not reached the successor."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""Drawn schedules catch each planted bug by name, and pass without it."""
+"""Tests that generated schedules detect each planted bug, and pass without it."""
 
 import re
 import warnings
@@ -21,7 +21,7 @@ class CaughtError(Exception):
 
 
 def catches(bug, seed):
-    """Whether the schedule of a seed makes the finding that names the bug."""
+    """Return whether a seed's schedule produces the failure that identifies the bug."""
     with closing(RUNS[bug.lab](draw(seed, SECONDS, bug.lab))) as run:
         run_for = run.lab.run_for
 

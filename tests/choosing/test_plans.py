@@ -1,4 +1,4 @@
-"""Plans keep to what the lessons showed, and a page without Python makes the same ones."""
+"""Tests that plans agree with the lessons, and that the page's JavaScript computes the same."""
 
 import json
 import shutil
@@ -28,7 +28,7 @@ def test_a_small_shop_needs_sentinels_and_everything_else_breaks_a_limit():
     assert plans["sentinel"]["servers"] == 3
     assert plans["single"].ruled_out.startswith("An outage would last 16 minutes.")
     assert [plan.lesson for plan in plans.plans] == ["2.3", "3.1", "", "1.2", "5.4"]
-    # One failover after the other: the patience and two seconds, as in lesson 3.2.
+    # The outage is `down-after-milliseconds` plus two seconds, as in lesson 3.2.
     assert plans["sentinel"]["down_s"] == plans["sentinel"].settings["down-after-milliseconds"] + 2
 
 

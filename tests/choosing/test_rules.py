@@ -1,4 +1,4 @@
-"""The rules are data that a reader can read and change, and each cites a lesson that exists."""
+"""Tests for reading and changing the planning rules, and for the lessons that they cite."""
 
 import pytest
 import yaml

@@ -1,4 +1,4 @@
-"""A browser for the tests of replays: Debian's Chromium, with pages from files and no network."""
+"""Browser fixtures for replay tests: Debian's Chromium, with local pages and no network."""
 
 import shutil
 
@@ -36,7 +36,7 @@ def browser(tmp_path_factory):
 
 @pytest.fixture
 def show(browser, tmp_path):
-    """Open a page, wait for its view, and find no complaint in the console afterwards."""
+    """Return a function that opens a page and waits for its view; fail on console errors."""
     from selenium.webdriver.support.ui import WebDriverWait
 
     def open_page(text, *, width=900, dark=False):

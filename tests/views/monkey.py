@@ -1,4 +1,4 @@
-"""A reader who uses a view at random, and notices exceptions, Python wording and a stuck clock.
+"""A monkey tester for views that detects exceptions, leaked Python wording and a stuck clock.
 
 It talks to the view through a `Channel`, as a page does. `test_random_controls.py` runs a few seeds
 on every kind of view. To run more, or the recordings of a built website:
@@ -96,7 +96,7 @@ class Monkey(logging.Handler):
     # -- moves -----------------------------------------------------------------------------------
 
     def play(self, count):
-        """Make so many moves, then check the clock and the recording."""
+        """Make `count` random moves, then check the clock and the recording."""
         controls = [each for row in self.view.panel.rows for each in row if each.kind != "progress"]
         moves = [partial(self.use, each) for each in controls]
         moves += {
@@ -116,7 +116,7 @@ class Monkey(logging.Handler):
         self.finish()
 
     def press_on_every_node(self, label):
-        """Kill everything, for example; time must pass after each node."""
+        """Press a button for each node (to kill all, say), and check the clock after each."""
         for node in self.view.panel["node"].values:
             self.send(type="set", control="node", value=node)
             self.press(label)
@@ -219,7 +219,7 @@ class Monkey(logging.Handler):
 
     @property
     def can_run(self):
-        """A closed lab may refuse to run, unless its view goes on in a fork."""
+        """Whether time must advance: a closed lab may refuse unless its view can fork it."""
         closed = hasattr(self.view, "watch") and self.view.watch.lab.closed
         return not closed or (isinstance(self.view, ScenarioView) and self.view.in_cells_only)
 
@@ -242,7 +242,7 @@ class Monkey(logging.Handler):
 
 
 def exercise(make, seed, moves):
-    """Make a view and use it at random; then close its lab, as a lesson does, and go on."""
+    """Create a view and use it at random; then close its lab, as a lesson does, and continue."""
     with ExitStack() as labs:
         view = make(labs.enter_context, seed)
         try:
@@ -256,7 +256,7 @@ def exercise(make, seed, moves):
 
 
 def recordings_in(site):
-    """Yield the name and recording of everything on a built website that can be taken over."""
+    """Yield the name and recording of every resumable recording on a built website."""
     pattern = re.compile(r"<script type=.application/json.>(.*?)</script>", re.DOTALL)
     for page in sorted([*site.glob("notebooks/*/*.html"), *site.glob("book/*.html")]):
         for number, text in enumerate(pattern.findall(page.read_text(encoding="utf-8"))):
@@ -265,7 +265,7 @@ def recordings_in(site):
 
 
 def taken_over(recording, keep, seed):
-    """Take a recording over: at its end for seed 1, at its start for 2, else in between."""
+    """Resume a recording: at its end for seed 1, at its start for seed 2, else at random."""
     times = [frame.time for frame in recording.frames]
     view = take_over(recording, {1: times[-1], 2: times[0]}.get(seed, Random(seed).choice(times)))
     if hasattr(view, "watch"):

@@ -1,6 +1,6 @@
-"""One small instance of every kind of view, for tests that go through all of them.
+"""Factories for a small instance of every kind of view, for tests that cover all views.
 
-Each maker takes `keep`, which registers a lab to be closed later and returns it, and a seed.
+Each factory takes `keep`, which registers a lab to be closed later and returns it, and a seed.
 """
 
 from itertools import count

@@ -1,4 +1,4 @@
-"""Each recording of a simulation comes alive at the moment that it shows, and goes on from it."""
+"""Tests for resuming a simulation's recording as a live view at any of its moments."""
 
 import json
 
@@ -19,7 +19,7 @@ QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 
 
 def live(view, kill, start=None):
-    """Let a lab live a little under its view: a second with clients, and a dead node."""
+    """Run a lab for a second under its view, kill a node, and run a little longer."""
     if start is not None:
         start(view.watch)
     view.watch.run_for(1.0)
@@ -107,16 +107,16 @@ VIEWS = {
 
 @pytest.mark.parametrize("name", VIEWS)
 def test_a_recording_comes_alive_at_any_moment(name):
-    """Its state is that of the recording, and time goes on."""
+    """The resumed view has the same state as the recording."""
     view = VIEWS[name]()
     recording = Recording.from_json(view.recording.to_json())
     for frame in (recording.frames[len(recording.frames) * 2 // 3], recording.frames[-1]):
         taken = take_over(recording.to_json(), frame.time)
         assert type(taken) is type(view)
-        if name == "failover":  # its events are noted by the view, and not by the lab
+        if name == "failover":  # its events are recorded by the view, not by the lab
             assert len(taken.recording.events) == 1
         frames, shown = plain(taken.recording), plain(taken.recording)[-1]
-        if name in {"partition", "byhand"}:  # a step that was begun is done to its end
+        if name in {"partition", "byhand"}:  # a step that has started runs to completion
             assert shown["time"] >= frame.time - 1e-6
         else:
             before = [each for each in plain(recording) if each["time"] <= frame.time]
@@ -136,7 +136,7 @@ def test_a_recording_can_be_taken_over_at_its_first_frame(name):
 
 
 def plain(recording):
-    """Return the frames as JSON has them, without what depends on when the lab has looked."""
+    """Return the frames as JSON data, without the fields that depend on sampling times."""
     frames = json.loads(recording.to_json())["frames"]
     for frame in frames:
         state = frame["state"]
@@ -174,7 +174,7 @@ def test_what_cannot_come_alive_says_so():
 
 @pytest.mark.parametrize("make", [SingleLab, ReplicationLab])
 def test_what_clients_say_is_part_of_the_run_byte_for_byte(make):
-    """A pipeline, a transaction, binary data, a server that dies and comes back, another host."""
+    """Cover a pipeline, a transaction, binary data, a server restart, and a second client host."""
     with make(seed=5) as lab:
         first = next(iter(lab.nodes))
         client = lab.client()
@@ -215,6 +215,6 @@ def test_a_run_with_very_many_commands_is_not_written_down(monkeypatch):
 
 
 def said(lab):
-    """Return what went over the network, but for the lab's own questions."""
+    """Return all network messages except the lab's own queries."""
     messages = [m for m in lab.journal.messages if OBSERVER not in {m.source, m.target}]
     return [(m.sent, m.source, m.target, m.kind, m.data) for m in messages]

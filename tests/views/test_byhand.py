@@ -1,4 +1,4 @@
-"""A failover by hand: what a client with one address sees, the view of it, and its buttons."""
+"""Tests for manual failover: the fixed-address client, the view, and its buttons."""
 
 import shutil
 
@@ -18,7 +18,7 @@ KEEPS = {"appendonly": "yes"}
 
 
 def play(hands, *, behind, promote, look):
-    """One incident of a lab of three, dealt with: the offsets that a look has told, and the run."""
+    """Play one incident on three servers; return the INFO from `look` and the result."""
     incident = hands.begin(behind=behind, behind_seconds=1.0)
     hands.think(2)
     told = hands.look() if look else {}
@@ -36,7 +36,7 @@ def play(hands, *, behind, promote, look):
 
 @pytest.fixture(scope="module")
 def played():
-    """Two incidents in the simulation: one with a look at the offsets, one by the link."""
+    """Two simulated incidents: one promotes by offset, the other by link state."""
     with ReplicationLab("sim", replicas=2, seed=7, config=KEEPS) as lab:
         one, two, three = lab.nodes
         hands = HandWatch(lab, boot_seconds=5)
@@ -77,7 +77,7 @@ def test_a_client_with_one_address_writes_again_when_it_is_given_another_one(wor
     assert run.failed > run.failures["READONLY"]
     assert run.acknowledged + run.failed in {written, written - 1}
     assert (run.master, run.heir) == (master.name, copy.name)
-    # The last one may not have left the process when it died.
+    # The last write may not have left the process when it died.
     last = [write.key for write in writer.acknowledged if write.node == master.name][-1:]
     assert list(run.lost) in ([], last)
     assert {write.node for write in writer.acknowledged} == {master.name, copy.name}
@@ -103,7 +103,7 @@ def test_the_greater_offset_loses_nothing_and_the_link_that_is_up_loses_what_it_
     by_link = {seen["link"]: seen for seen in told.values()}
     assert by_link["down"]["offset"] > by_link["up"]["offset"]
     assert careful.lost == ()
-    assert len(hasty.lost) in {24, 25, 26}  # a second of 25 writes a second
+    assert len(hasty.lost) in {24, 25, 26}  # one second at 25 writes per second
     numbers = [int(key.split(":")[1]) for key in hasty.lost]
     assert numbers == list(range(numbers[0], numbers[0] + len(numbers)))
     assert careful.downtime == pytest.approx(3.2, abs=0.2)
@@ -137,7 +137,8 @@ def test_the_view_tells_what_was_seen_when_somebody_looked_and_counts_in_the_end
 
 
 def test_a_server_that_loads_what_its_master_sent_is_told_again():
-    slowly = {**KEEPS, "key-load-delay": "1000"}  # us for each key; so few load at once otherwise
+    # Microseconds per key, so that loading takes a while
+    slowly = {**KEEPS, "key-load-delay": "1000"}
     with ReplicationLab("sim", replicas=1, seed=7, config=slowly) as lab:
         one, two = lab.nodes
         hands = HandWatch(lab, boot_seconds=0)
@@ -186,7 +187,7 @@ def test_the_buttons_charge_the_reader_in_a_simulation():
         assert hands.recorder.last.state["silent"] == pytest.approx(fault, abs=0.1)
         own[0] += 4
         buttons["look"].click()
-        assert lab.now == pytest.approx(fault + 4.2, abs=0.1)  # and a moment on account
+        assert lab.now == pytest.approx(fault + 4.2, abs=0.1)  # includes FIRST_SECONDS
         view.receive({"type": "pick", "target": "redis-6380"})
         view.panel["its master"].value = "redis-6380"
         own[0] += 2
@@ -208,7 +209,7 @@ def test_the_buttons_charge_the_reader_in_a_simulation():
     run = hands.runs[0]
     assert run.downtime == pytest.approx(6.2, abs=0.2)
     assert run.heir == "redis-6380"
-    assert followers == {"redis-6381": "redis-6380"}  # nobody has told the old master
+    assert followers == {"redis-6381": "redis-6380"}  # the old master was not reconfigured
 
 
 def drawn(driver):

@@ -1,4 +1,4 @@
-"""The channel between a view and what shows it: frames out, commands in, all of it JSON."""
+"""Tests for the JSON channel between a view and its front end: frames out, commands in."""
 
 import json
 
@@ -13,13 +13,13 @@ QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 
 
 def whole(recording):
-    """A recording as JSON has it, but for the scenario, which is sent when a reader wants it."""
+    """Return a recording as JSON data without the scenario, which is sent only on request."""
     plain = json.loads(recording.to_json())
     return {**plain, "meta": {k: v for k, v in plain["meta"].items() if k not in LATE}}
 
 
 class Page:
-    """What a page does with the messages, as `redislab-view.js` does it."""
+    """A fake page that handles channel messages the way `redislab-view.js` does."""
 
     def __init__(self, view):
         self.told = []

@@ -1,4 +1,4 @@
-"""The view of a choice plans in the page, and tells Python what its reader needs."""
+"""Tests for `ChoosingView`, which plans in the page and sends the reader's needs to Python."""
 
 import shutil
 

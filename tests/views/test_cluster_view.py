@@ -1,4 +1,4 @@
-"""The view of a cluster: the map of slots, who is down, and what a client believes."""
+"""Tests for the cluster view: the slot map, failure flags, and the client's slot map."""
 
 import json
 import shutil
@@ -122,7 +122,7 @@ def test_no_write_is_called_safe_before_somebody_has_looked():
 
 
 def words_at_the_end(show, view):
-    """The texts of the picture on a phone, and the sentence under it."""
+    """Return the drawing's texts at phone width, and the caption under it."""
     view.open_at(view.recording.frames[-1].time)
     driver = show(page_html(view.recording), width=340)
     texts = [each.text for each in driver.find_elements("css selector", ".rl-stage svg text")]

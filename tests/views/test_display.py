@@ -1,4 +1,4 @@
-"""What a view prints where there are no pictures, and what it says where there are no buttons."""
+"""Tests for a view's output in a terminal, in a notebook, and without widget packages."""
 
 from __future__ import annotations
 
@@ -37,7 +37,7 @@ def test_a_terminal_shows_a_view_once(shell: Any, capsys: pytest.CaptureFixture[
 
 
 def test_a_notebook_has_the_whole_run(shell: Any) -> None:
-    """Its publisher can change what was displayed; IPython's own that captures does it likewise."""
+    """A notebook's publisher can update displayed output, and so can IPython's capturing one."""
     shell.display_pub = publisher = CapturingDisplayPublisher()
     for cell in CELLS:
         shell.run_cell(cell).raise_error()

@@ -1,4 +1,4 @@
-"""Exceptions become sentences for readers, and keep their types and messages for programs."""
+"""Tests that exceptions become sentences for readers but keep their types and messages."""
 
 import pytest
 import redis

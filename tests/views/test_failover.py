@@ -1,4 +1,4 @@
-"""The picture on the book's first page: what it says, in which order, and of which server."""
+"""Tests for the failover demo on the book's first page: its captions and their order."""
 
 from redislab.views.failover import record_failover
 from redislab.views.fallback import fallback_html
@@ -17,5 +17,5 @@ def test_a_master_is_killed_and_another_one_takes_its_writes():
     before, after = (next(s for s in states if part in s["words"]) for part in told[1::2])
     assert before["acknowledged"] < states[-1]["acknowledged"]
     assert after["failed"] == states[-1]["failed"] > 0
-    # Where no script runs, the same sentences stand in a table.
+    # The static fallback has the same captions in a table.
     assert all(words in fallback_html(recording) for words in said)

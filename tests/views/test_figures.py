@@ -1,4 +1,4 @@
-"""Benchmark recordings and charts, from results made by hand."""
+"""Tests for benchmark recordings and charts, using hand-built results."""
 
 import pytest
 

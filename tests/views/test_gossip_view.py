@@ -1,4 +1,4 @@
-"""The view of gossip: what a frame says of the bus, what buttons do, what a reader sees of it."""
+"""Tests for the gossip view: its frames, its buttons, and the rendered page."""
 
 import shutil
 
@@ -31,7 +31,7 @@ def test_a_frame_says_what_each_node_knows_of_each_other_one():
             assert ages[other] == round((view.bus.now - node.pongs[other]) * 10)
             assert letters[other] == ("p" if node.source[other] == node.number else "g")
     assert view.now == pytest.approx(5)
-    # All that was sent is in one frame or another.
+    # Every sent message appears in some frame.
     sent = [one for frame in view.recording.frames for one in frame.state["sent"]]
     assert all(why in "rd" and answered for _, _, why, answered in sent)
     whole = settled(8, 4.0, seed=3)
@@ -64,7 +64,7 @@ def test_a_node_joins_and_is_heard_of_and_one_falls_silent_and_is_given_up():
     view.silence("n2")
     view.run_for(4.4)
     assert kinds(view).count("n2: fail?") >= 4
-    # Who came to the verdict is told; those who took it over are seen in the frame.
+    # Only the node that decides FAIL gets an event; those that adopt it show in the frame.
     assert kinds(view).count("n2: fail") == 1
     assert [letters[1] for letters in last(view)["how"]] == list("x-xxxxx")
     view.wake("n2")

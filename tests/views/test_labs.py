@@ -1,4 +1,4 @@
-"""Views of a lab: the same in every world."""
+"""Tests that the server, RESP and benchmark views behave the same in every world."""
 
 import asyncio
 import threading
@@ -84,7 +84,7 @@ def test_a_reading_test_reads_values_of_the_size_that_was_chosen(test, each):
 
 
 def test_a_dashboard_in_simulated_time_runs_after_a_kill():
-    # Idle clients hear of the kill while the load runs; that must not cut the load short.
+    # Idle clients notice the kill while the load runs; that must not cut the load short.
     with SingleLab(world="sim", seed=1) as lab:
         lab.client().ping()
         lab.kill()
@@ -110,7 +110,7 @@ def every_widget(widget):
     ],
 )
 def test_what_a_reader_asks_of_a_simulation_is_done_in_the_thread_of_the_cells(lab, make, label):
-    """JupyterLab hands the messages of widgets to a thread of their own while a cell runs."""
+    """JupyterLab delivers widget messages in a separate thread while a cell runs."""
     where = []
 
     async def notebook(simulation):

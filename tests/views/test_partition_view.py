@@ -1,4 +1,4 @@
-"""The view of a partition: what the rules foretell happens, and nothing is told too early."""
+"""Tests for the partition view: expected outcomes match the lab, and are hidden until answered."""
 
 import shutil
 
@@ -34,7 +34,7 @@ def answers(*given):
 @pytest.mark.parametrize(
     ("a", "b", "rules", "expected"),
     [
-        # The master with few Sentinels: a split brain if somebody writes there.
+        # The master with few Sentinels: a split brain if a client writes there.
         (Side(1, 0, True, True), Side(2, 2, False, True), Rules(3, 2), "B B B both"),
         (Side(1, 0, True, False), Side(2, 2, False, True), Rules(3, 2), "B B B B"),
         (Side(1, 0, True, True), Side(2, 2, False, True), Rules(3, 2, 1), "B B B B"),
@@ -42,10 +42,10 @@ def answers(*given):
         (Side(1, 1, True, True), Side(2, 1, False, True), Rules(3, 2, 1), "B B B A"),
         # The master with most of them: nothing happens.
         (Side(2, 1, True, True), Side(1, 1, False, True), Rules(3, 2), "A A neither A"),
-        # Enough to agree, too few to elect; and the other way about.
+        # Enough to agree but too few to elect, and vice versa.
         (Side(3, 0, True, True), Side(2, 2, False, True), Rules(5, 2), "both A neither A"),
         (Side(2, 0, True, True), Side(3, 2, False, True), Rules(5, 4), "neither B neither A"),
-        # Nobody to promote; nobody to ask.
+        # No replica to promote; no Sentinel to ask.
         (Side(0, 2, True, False), Side(3, 0, False, True), Rules(3, 2), "B B neither neither"),
         (Side(2, 1, True, True), Side(2, 1, False, True), Rules(4, 2), "both neither neither A"),
     ],
@@ -222,7 +222,7 @@ def test_a_page_tells_nothing_before_the_reader_has_answered(show, recording):
         assert driver.execute_script("return document.documentElement.scrollWidth") <= width
         sides = driver.find_elements("css selector", ".rl-sides section")
         assert "redis-1\nmaster" in sides[0].text
-        # Playing ends with the partition, and not in the next one's questions.
+        # Playback stops at the end of the partition, before the next one's questions.
         driver.execute_script(
             "const s = document.querySelector('.rl-speed select'); s.value = 50;"
             "s.dispatchEvent(new Event('change'))"

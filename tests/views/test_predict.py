@@ -1,4 +1,4 @@
-"""Predictions are locked once given, and a run without a reader does not fail."""
+"""Tests for predictions, findings and tables, including runs without a reader."""
 
 import pytest
 

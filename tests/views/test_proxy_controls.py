@@ -1,4 +1,4 @@
-"""The controls of a lab with proxies: back to a moment and on from there, out as a file and in."""
+"""Tests for the proxy view's fork, export and import controls."""
 
 import json
 import shutil
@@ -16,7 +16,7 @@ QUICK = {"hash": "md5", "server_retry_timeout_ms": 600}
 
 @pytest.fixture(scope="module")
 def lived():
-    """A shard that dies under a client, and another one that comes; its view."""
+    """The view of a run in which a shard dies under load and another shard is added."""
     with RingLab(seed=7, **QUICK) as lab:
         view = lab.view()
         watch = view.watch
@@ -45,7 +45,7 @@ def test_a_fork_goes_on_from_the_sliders_time(lived):
         until = view.recording.events[-1].time
         before = [each for each in lived.recording.events if each.time <= until]
         assert list(view.recording.events) == before
-        # The shard that came later is not there yet; what is done now is done to the fork.
+        # The shard that was added later does not exist yet, and the buttons act on the fork.
         assert "redis-4" not in widgets["node"].options
         widgets["node"].value = "redis-2"
         widgets["remove this shard"].click()

@@ -1,4 +1,4 @@
-"""The view of proxies and shards: what its frames hold, its buttons, and what a page says of it."""
+"""Tests for the proxy view: its frames, its buttons, and the rendered page."""
 
 import shutil
 
@@ -84,7 +84,7 @@ def test_the_buttons_are_those_of_a_lab_and_one_for_a_client():
         rows = view.controls()
         buttons = {one.description: one for row in rows[:3] for one in row.children}
         assert buttons["node"].options == ("redis-1", "redis-2", "redis-3", "proxy-1")
-        # No link between two shards, which say nothing to each other.
+        # There is no link between two shards, which never talk to each other.
         assert buttons["link"].options == (
             *(f"proxy-1 - redis-{number}" for number in (1, 2, 3)),
             "client - proxy-1",
@@ -171,7 +171,7 @@ def test_a_page_says_and_shows_what_happened(run, show, width):
 
 @pytest.fixture(scope="module")
 def grown():
-    """A run in which a shard is added and another one removed, under a client that reads."""
+    """A run in which one shard is added and another removed while a client reads."""
     with RingLab(seed=3, hash="md5") as lab:
         view = lab.view()
         watch = view.watch
@@ -190,7 +190,7 @@ def grown():
 
 
 def missed(recording, since, until):
-    """The share of answers without a value in a stretch of time."""
+    """Return the share of replies that were cache misses in a time interval."""
     (load,) = recording.meta["loads"]
     found = [each for each in load["buckets"] if since <= each[0] * 0.25 < until]
     return sum(each[3] for each in found) / sum(each[1] for each in found)
@@ -210,7 +210,7 @@ def test_hits_fall_when_a_shard_comes_and_come_back(grown):
     assert len(before["shards"]) == 3
     assert [each["name"] for each in between["shards"]] == [f"redis-{n}" for n in range(1, 5)]
     assert [each["name"] for each in last["shards"]] == [f"redis-{n}" for n in range(2, 5)]
-    # What is on old owners stays there.
+    # Keys stay on their previous owners.
     kept = sum(named(between["shards"], f"redis-{n}")["keys"] for n in range(1, 4))
     assert kept == 300 < sum(each["keys"] for each in between["shards"])
     assert last["missed"] == sum(each[3] for each in recording.meta["loads"][0]["buckets"])
@@ -243,12 +243,12 @@ def test_a_shard_can_be_added_and_removed_by_buttons():
         view.receive({"type": "pick", "target": "proxy-1"})
         buttons["remove this shard"].click()
         assert "proxy-1 is not a shard" in rows[-1].value
-        # What was said stays while time runs.
+        # The error stays visible while time runs.
         buttons["play time"].click()
         for turn in range(1, 3):
             view.receive({"type": "step", "turn": turn})
         assert "proxy-1 is not a shard" in rows[-1].value
-        # A cell can do it as well.
+        # A cell can also add a shard.
         lab.add_shard()
         view.refresh()
         assert "redis-5" in buttons["node"].options

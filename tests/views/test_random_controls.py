@@ -1,4 +1,4 @@
-"""Every kind of view survives its own controls: no exception, Python wording or stuck clock."""
+"""Monkey tests of every view's controls: no exception, leaked Python wording or stuck clock."""
 
 import pkgutil
 from contextlib import ExitStack

@@ -1,4 +1,4 @@
-"""Recordings: plain data that turns into JSON and back."""
+"""Tests for recordings: JSON round trips, frame limits, and HTML output."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The replay in Debian's Chromium, from a file, with no site and no network around it."""
+"""Tests for the replay player in Debian's Chromium, loaded from a file without a network."""
 
 import shutil
 

@@ -1,4 +1,4 @@
-"""The space-time diagram, the handshake's picture and the stale-read meter."""
+"""Tests for the space-time diagram, the handshake diagram and the stale-read meter."""
 
 import pytest
 
@@ -169,7 +169,7 @@ def test_lag_makes_reads_stale_as_the_law_says(world):
     assert late.stale > 0
     assert max(late.ages) > 0.05
     if world == "sim":
-        # How many reads are stale, and how much, is also up to how busy a real machine is.
+        # In real time, the share and age of stale reads also depend on the machine's load.
         assert prompt.reads > 300
         assert prompt.share < 0.1
         assert law(10, 0.1) - 0.2 < late.share < law(10, 0.1) + 0.1

@@ -1,4 +1,4 @@
-"""The views of replication in Debian's Chromium: what they say, step by step, wide and narrow."""
+"""Browser tests for the replication views in Debian's Chromium, at phone and desktop widths."""
 
 import shutil
 
@@ -20,7 +20,7 @@ pytestmark = [
 
 @pytest.fixture(scope="module")
 def recordings():
-    """One run, seen by every view."""
+    """The recordings of one run from every replication view."""
     config = {"repl-backlog-size": "16kb", "repl-timeout": "3", "repl-ping-replica-period": "1"}
     with ReplicationLab("sim", replicas=2, seed=3, config=config) as lab:
         master, first, second = lab.nodes
@@ -146,7 +146,7 @@ def test_every_view_fits_a_phone_and_a_screen(show, recordings, name, dark):
 
 @pytest.mark.parametrize("width", [390, 900])
 def test_words_of_the_handshake_keep_off_its_lines(show, recordings, width):
-    """No upright line beside the boxes is closer than three pixels to a word."""
+    """No vertical line beside the boxes is closer than three pixels to a label."""
     driver = show(page_html(recordings["states"]), width=width)
     close = driver.execute_script(
         "const rails = [...document.querySelectorAll('.rl-stage svg path')].filter((one) =>"

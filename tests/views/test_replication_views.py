@@ -1,4 +1,4 @@
-"""The views of a master and its replicas: the same in every world, live and as a replay."""
+"""Tests for the topology and backlog views, in every world, live and as a replay."""
 
 import pytest
 
@@ -133,7 +133,7 @@ def snapshot(offset, *, first, length, size, at, lag=0, cuts=()):
         # Nothing is overwritten before the backlog is full.
         ({"offset": 100, "first": 1, "length": 100, "size": 1000, "at": 100}, 1000),
         ({"offset": 100, "first": 1, "length": 100, "size": 1000, "at": 0}, 900),
-        # Full: what is left is the size less what is missing.
+        # When full, the room is the size minus the bytes that the replica is missing.
         ({"offset": 5000, "first": 4001, "length": 1000, "size": 1000, "at": 4500}, 500),
         ({"offset": 5000, "first": 4001, "length": 1000, "size": 1000, "at": 4000}, 0),
         ({"offset": 5000, "first": 4001, "length": 1000, "size": 1000, "at": 3990}, -10),

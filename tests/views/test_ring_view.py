@@ -1,4 +1,4 @@
-"""The view of a hash ring: what is counted when nodes come and go, and what a reader sees of it."""
+"""Tests for the hash ring view: key movement as nodes change, and the rendered page."""
 
 import shutil
 from bisect import bisect_left
@@ -18,7 +18,7 @@ def last(view):
 
 
 def owners_by_hand(nodes, keys, points=1, hash_name="md5"):
-    """The nodes of keys on a ring of nodes without weights, in the plainest way."""
+    """Return each key's owner on an unweighted ring, using a naive reference implementation."""
     circle = sorted((at, node) for node in nodes for at in points_of(node.encode(), points))
     places = [at for at, _ in circle]
     find = hash_named(hash_name)
@@ -39,7 +39,7 @@ def test_a_node_that_comes_takes_keys_from_others_and_nobody_else_gets_any():
     assert counted == {node: after.count(node) for node in "ABCD"}
     assert counted["D"] == step.ring_moved
     assert last(view)["moved"]["to"] == ["D"]
-    # By modulo only a key whose hash has the same remainder by 3 and 4 may stay: 3 of 12.
+    # Under modulo, a key stays only if its hash has the same remainder mod 3 and mod 4: 3 of 12.
     values = [hash_named("md5")(key.encode()) for key in keys]
     assert step.modulo_moved == sum(value % 3 != value % 4 for value in values)
     assert 0.7 < step.modulo_moved / step.keys < 0.8
@@ -225,7 +225,7 @@ def test_points_can_be_put_by_hand_while_a_node_has_one():
     view = RingView("ABCD", places=quarters)
     view.remove("B")
     view.remove("C")
-    # D has the place at three quarters, and with its own quarter those of B and C before it.
+    # D is at three quarters, and owns its own quarter plus those of B and C before it.
     shares = {node["name"]: node["keys"] / 10_000 for node in last(view)["nodes"]}
     assert shares == {"A": pytest.approx(0.25, abs=0.02), "D": pytest.approx(0.75, abs=0.02)}
     view.set_points(2)

@@ -1,4 +1,4 @@
-"""The controls of a lab with Sentinels: time that runs while one looks, forks, scenarios."""
+"""Tests for the Sentinel view's playback, fork, export and import controls."""
 
 import asyncio
 import json
@@ -18,25 +18,25 @@ QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 
 
 def controls(view):
-    """Return the widgets of a view's rows by what stands on them, and the line under them."""
+    """Return a view's widgets by label, and the error line under them."""
     *rows, status = view.controls()
     return {each.description: each for row in rows for each in row.children}, status
 
 
 def ask(view, turn=None):
-    """Ask for a step of time, as the drawing does."""
+    """Request a time step, as the drawing does."""
     view.receive({"type": "step", "turn": view.greeting()["turn"] if turn is None else turn})
 
 
 def told(view):
-    """Return a list that fills with what the view says under its drawing."""
+    """Return a list that collects the messages that the view shows under its drawing."""
     said = []
     view.tell = said.append
     return said
 
 
 def expect_refused(lab, text, words):
-    """A lab's view does not import a text, says so in a line, and goes on as it was."""
+    """Assert that a lab's view rejects an import with a one-line error and stays unchanged."""
     view = lab.view()
     said = told(view)
     before = view.recording.to_json()
@@ -51,7 +51,7 @@ def expect_refused(lab, text, words):
 
 @pytest.fixture(scope="module")
 def lived():
-    """A master that dies under a client, and comes back; its view."""
+    """The view of a run in which the master dies while a client writes, and is restarted."""
     with SentinelLab(seed=7, **QUICK) as lab:
         view = lab.view()
         watch = view.watch
@@ -80,7 +80,7 @@ def test_time_runs_step_by_step_while_somebody_looks(make):
             widgets["speed"].value = speed
             before, frames = lab.now, len(view.recording.frames)
             ask(view)
-            # A machine that is busy may cut a long step short.
+            # A busy machine may cut a long step short.
             assert speed * TICK_SECONDS / 4 - 1e-9 <= lab.now - before <= speed * TICK_SECONDS + 0.1
             assert len(view.recording.frames) - frames <= 4
         turn = view.greeting()["turn"]
@@ -132,7 +132,7 @@ def test_a_fork_goes_on_from_the_sliders_time(lived):
         until = view.recording.events[-1].time
         assert view.recording.events == tuple(e for e in before.events if e.time <= until)
         assert "kill" in [event.kind for event in view.recording.events]
-        # The buttons are for the fork, and the lab of the cells stays as it was.
+        # The buttons act on the fork, and the original lab is unchanged.
         then = lab.now
         widgets["restart"].click()
         widgets["run 10 s"].click()
@@ -193,7 +193,7 @@ def test_what_cannot_be_imported_is_told_in_a_line_and_changes_nothing(text, wor
 
 
 def test_a_simulation_is_touched_by_the_thread_of_the_cells_alone():
-    """JupyterLab hands the messages of widgets to a thread of their own while a cell runs."""
+    """JupyterLab delivers widget messages in a separate thread while a cell runs."""
     lab = SentinelLab(**QUICK)
     view = lab.view()
     where = []

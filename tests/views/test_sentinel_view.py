@@ -1,4 +1,4 @@
-"""The view of a lab with Sentinels, and a failover's picture: live, as a replay, and in words."""
+"""Tests for the Sentinel view and the failover state diagram: live, replayed and as fallback."""
 
 import shutil
 
@@ -33,7 +33,7 @@ def hosts(lab):
 
 @pytest.fixture(scope="module")
 def split():
-    """The master is cut off with its client for some seconds; then what was lost is looked for."""
+    """A run in which the master and its client are cut off, followed by a check for lost writes."""
     with SentinelLab(seed=7, **QUICK) as lab:
         view = lab.view()
         watch = view.watch
@@ -166,7 +166,7 @@ def test_the_buttons_do_what_they_say_and_tell_what_goes_wrong():
         assert "find lost writes" in status.value
         buttons["restart"].click()
         state = view.recording.frames[-1].state
-    # Nobody has told the old master yet, and the client goes on writing to it.
+    # The old master has not been reconfigured yet, and the client keeps writing to it.
     assert sum(state["writes"].values()) > 200
     assert state["writes"]["lost"] > 100
     assert next(each for each in state["nodes"] if each["name"] == "redis-2")["state"] == "running"

@@ -1,4 +1,4 @@
-"""The charts of chapter 5 draw what they are given, and say it in words."""
+"""Tests for the data and the alternative text of the charts in chapter 5."""
 
 import pytest
 

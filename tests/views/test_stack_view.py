@@ -1,4 +1,4 @@
-"""The view of the whole stack: frames with masters, replicas, Sentinels and the shared address."""
+"""Tests for the full-stack view: frames with masters, replicas, Sentinels and the virtual IP."""
 
 import json
 

@@ -1,4 +1,4 @@
-"""What a reader tries in a recording: the page's own arithmetic, held against the package's."""
+"""Tests that the what-if calculations in the pages' JavaScript match the Python package."""
 
 import json
 import shutil
@@ -31,7 +31,7 @@ const say = (answer) => console.log(JSON.stringify(answer));
 
 
 def run(kind, script, data):
-    """Run JavaScript over the module of a kind; `data` is what it is given, `say` its answer."""
+    """Run a script against a kind's JavaScript module; it reads `data` and replies with `say`."""
     source = (STATIC / f"kind-{kind}.js").read_text(encoding="utf-8")
     done = subprocess.run(
         ["node", "--input-type=module", "--eval", PROGRAM + script],

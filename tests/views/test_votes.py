@@ -1,4 +1,4 @@
-"""A vote as a diagram: who asked whom in which epoch, and what was answered."""
+"""Tests for the Sentinel election diagram: vote requests, epochs and replies."""
 
 import pytest
 
@@ -10,7 +10,7 @@ QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 
 
 def told(recording):
-    """Every line of the diagram: (source, target, text)."""
+    """Return (source, target, text) for every entry of the diagram."""
     return [(f.state["source"], f.state["target"], f.state["text"]) for f in recording.frames]
 
 
@@ -41,7 +41,7 @@ def test_an_election_is_told_in_the_order_in_which_it_happens():
         vote = lines.index((other, "", f"+vote-for-leader {leader} 1"))
         assert lines.index((other, "", "+new-epoch 1")) < vote
         assert vote < lines.index((other, leader, f"down; my vote of epoch 1: {leader}"))
-    # Asked again every second, and not told again.
+    # Requests repeat every second, but each is shown only once.
     assert len(set(lines)) == len(lines)
 
 

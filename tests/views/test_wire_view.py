@@ -1,4 +1,4 @@
-"""The bytes of a conversation, taken apart."""
+"""Tests for splitting RESP bytes into explained segments, and for recording a conversation."""
 
 import pytest
 
