@@ -65,7 +65,7 @@ class Reader:
         self._task = asyncio.get_running_loop().create_task(self._run(), name="reader")
 
     async def _stop(self) -> None:
-        assert self._task is not None, "it was started"
+        assert self._task is not None, "the reader was started"
         await end_task(self._task)
         await self._client.aclose()
 

@@ -44,7 +44,7 @@ class ClusterRun(Run):
 
     def _make(self, options: dict[str, Any]) -> None:
         setup = self.schedule.setup
-        assert isinstance(setup, ClusterSetup), "it is for a cluster"
+        assert isinstance(setup, ClusterSetup), "the schedule is for a cluster"
         self.checks = ClusterChecks()
         self.failures, self.notes = self.checks.failures, self.checks.notes
         self.refused = 0

@@ -29,17 +29,17 @@ from redislab.worlds import WORLDS
 from redislab.worlds.base import ProgramMissingError
 
 _ABOUT = """\
-Harm a lab at random, with clients that write and read, and check it at every step.
+Inject random faults into a lab while clients write and read, and check invariants at each step.
 
-A seed draws a schedule: nodes are killed, paused, restarted and lose their power, links are cut
-both ways or one way, slowed down, cut one after the other and healed in another order, clocks run
-wrong and jump. When the faults are over, all must be well within a time that is computed from the
-setup: one master that all Sentinels name, all other servers follow it, clients write again. In a
-cluster slots are moved meanwhile, and in the end each has one master. Each acknowledged write that
-is gone is named with its cause. In `sim` only the record of that write's own copies can supply one:
+A seed generates a schedule: nodes are killed, paused, restarted and powered off; links are cut
+in one or both directions, slowed down, or cut in sequence and healed in another order; clocks
+drift and jump. After the faults, the lab must recover within a time limit computed from its
+setup: all Sentinels agree on one master, all other servers follow it, and clients write again. A
+cluster is also resharded, and each slot must end up with one master. Every lost acknowledged write
+is reported with its cause. In `sim`, the cause must follow from the record of that write's copies:
 
   asynchronous replication  its master was replaced by a replica that had not received it
-  split brain               the same, and the successor was a master already at the time
+  split brain               the same, but the successor was already a master at the time
   power failure             its master lost power before the next fsync
   process crash             its master died before it could write the append-only file
   moved slot                its slot was moved, and a failover left the key outside that move
@@ -50,19 +50,19 @@ Any other loss is unexplained and fails the schedule, as does a key that any ser
 
 _EXAMPLES = """\
 Try it:
-  redislab chaos                                 one schedule of a minute
+  redislab chaos                                 one schedule of one minute
   redislab chaos --seeds 1..1000 --minutes 10 --jobs 4
-  redislab chaos --lab cluster --seeds 1..20     a Redis Cluster that is resharded meanwhile
-  redislab chaos --seeds 417 --journal out       one again: out/seed-417.html is a diagram of it
+  redislab chaos --lab cluster --seeds 1..20     a Redis Cluster that is resharded during the faults
+  redislab chaos --seeds 417 --journal out       rerun one seed; out/seed-417.html is its diagram
   redislab chaos --seeds 417 --shrink --export short.json
   redislab chaos --schedule short.json           a schedule as JSON, which may be edited
   redislab chaos --seeds 417 --code              the schedule as a Python program
   redislab chaos --lab stack                     proxies, shards and Sentinels
   redislab chaos --world redis --minutes 0.5     the same schedule on real programs, in real time
-  redislab chaos --against redis --seeds 1..6    both, and what came of it held against each other
+  redislab chaos --against redis --seeds 1..6    run in both worlds and compare the outcomes
 
-In `sim` a seed has the same history every time. What only the simulation can do (power failures,
-clocks) is left out in the other worlds. The exit code is 1 if a schedule has failed.
+In `sim` a seed gives the same history every time. Simulation-only faults (power failures,
+clocks) are skipped in the other worlds. The exit code is 1 if a schedule has failed.
 """
 
 _FAILURES_SHOWN = 12
@@ -110,46 +110,44 @@ def _parser() -> argparse.ArgumentParser:
         formatter_class=argparse.RawDescriptionHelpFormatter,
     )
     parser.add_argument(
-        "--lab", choices=tuple(LABS), default="sentinel", help="what to harm (sentinel)"
+        "--lab", choices=tuple(LABS), default="sentinel", help="the lab to test (sentinel)"
     )
     parser.add_argument(
         "--seeds", default="1", metavar="SEEDS", help='such as "7", "1..1000" or "3,5,8" (1)'
     )
     parser.add_argument(
-        "--minutes", type=float, default=1.0, help="how long a schedule is, on the lab's clock (1)"
+        "--minutes", type=float, default=1.0, help="length of a schedule, on the lab's clock (1)"
     )
-    parser.add_argument("--world", choices=WORLDS, default="sim", help="where (sim)")
+    parser.add_argument("--world", choices=WORLDS, default="sim", help="the world to run in (sim)")
     parser.add_argument(
-        "--against", choices=WORLDS, help="run each there as well, and compare what came of it"
+        "--against", choices=WORLDS, help="also run each schedule in this world and compare"
     )
     parser.add_argument(
-        "--jobs", type=int, default=1, help="how many at the same time, in sim (1); 0 is all cores"
+        "--jobs", type=int, default=1, help="parallel runs, in sim (1); 0 uses all cores"
     )
     parser.add_argument(
         "--journal",
         type=Path,
         metavar="DIR",
-        help="write schedule, report, messages and a space-time diagram of each into a directory",
+        help="write each run's schedule, report, messages and space-time diagram to DIR",
     )
-    parser.add_argument("--schedule", type=Path, metavar="FILE", help="one schedule, from JSON")
+    parser.add_argument("--schedule", type=Path, metavar="FILE", help="run a schedule from JSON")
     parser.add_argument("--export", type=Path, metavar="FILE", help="write the schedule as JSON")
+    parser.add_argument("--shrink", action="store_true", help="minimize a failing schedule")
+    parser.add_argument("--code", action="store_true", help="print it as a program and exit")
     parser.add_argument(
-        "--shrink", action="store_true", help="leave out what is not needed for it to fail"
-    )
-    parser.add_argument("--code", action="store_true", help="print it as a program, and no more")
-    parser.add_argument(
-        "--lost", action="store_true", help="name every lost write (always for one schedule)"
+        "--lost", action="store_true", help="list every lost write (always for one schedule)"
     )
     return parser
 
 
 def _schedules(options: argparse.Namespace) -> list[Schedule]:
     if options.minutes <= 0:
-        raise ValueError("--minutes is above 0")
+        raise ValueError("--minutes must be above 0")
     if options.against == options.world:
-        raise ValueError(f"--against is another world than {options.world}")
+        raise ValueError(f"--against must be a world other than {options.world}")
     if options.jobs < 0:
-        raise ValueError("--jobs is 0, for all cores, or above")
+        raise ValueError("--jobs must be positive, or 0 for all cores")
     if options.schedule is not None:
         return [Schedule.from_json(options.schedule.read_bytes())]
     lab = options.lab

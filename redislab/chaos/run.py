@@ -292,7 +292,7 @@ class Run(ABC):
     def _explain(self, write: Write) -> Lost:
         """Explain a lost write in `sim`, from the record of its copies."""
         assert self._monitor is not None, "the world is sim"
-        assert write.ended is not None, "it was acknowledged"
+        assert write.ended is not None, "the write was acknowledged"
         return self._monitor.evidence.explain(write.key, write.ended, write.node)
 
     def _node(self, name: str) -> Any:

@@ -31,7 +31,7 @@ class SentinelRun(Run):
 
     def _make(self, options: dict[str, Any]) -> None:
         schedule, setup = self.schedule, self.schedule.setup
-        assert isinstance(setup, Setup), "it is for Sentinels"
+        assert isinstance(setup, Setup), "the schedule is for a Sentinel lab"
         self.checks = Checks()
         self.failures, self.notes = self.checks.failures, self.checks.notes
         self.lab = SentinelLab(

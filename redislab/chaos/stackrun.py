@@ -67,7 +67,7 @@ class StackRun:
         self._began = time.perf_counter()
         self._claimed_since: float | None = None
         setup = schedule.setup
-        assert isinstance(setup, Setup), "it is for a stack"
+        assert isinstance(setup, Setup), "the schedule is for a stack"
         self._settle_seconds = stack_settle_seconds(setup)
         if world == "sim":
             options.setdefault("messages_max", None if keep_journal else 10_000)
@@ -210,7 +210,7 @@ class StackRun:
 
     def _explain(self, request: Request, reigns: list[Reign]) -> Lost:
         """Explain a lost write from the servers that may have received it."""
-        assert request.ended is not None, "it was acknowledged"
+        assert request.ended is not None, "the write was acknowledged"
         if self._monitor is not None:
             return self._monitor.evidence.explain(request.key, request.ended)
         found = []

@@ -91,7 +91,7 @@ def value(branch: Tree, known: Mapping[str, float]) -> float:
 
 def _number(number: object, formula: str) -> float:
     if isinstance(number, bool) or not isinstance(number, int | float) or not math.isfinite(number):
-        raise FormulaError(f"{number!r} in {formula!r} is no number: {_HELP}")
+        raise FormulaError(f"{number!r} in {formula!r} is not a number: {_HELP}")
     return number
 
 

@@ -145,10 +145,10 @@ def _checked(name: str, wanted: object, rules: Rules) -> float:
     if name not in rules.needs:
         raise TypeError(f"there is no need {name!r}{meant(name, rules.needs)}")
     if isinstance(wanted, bool) or not isinstance(wanted, Real) or math.isnan(wanted):
-        raise TypeError(f"{name} is a number of {rules.needs[name]['unit']}, not {wanted!r}")
+        raise TypeError(f"{name} must be a number of {rules.needs[name]['unit']}, not {wanted!r}")
     need = rules.needs[name]
     if wanted < 0 or (wanted == 0 and need["from"] > 0 and not need.get("zero")):
-        raise ValueError(f"{name} ({need['asks']}) is more than zero, not {wanted!r}")
+        raise ValueError(f"{name} ({need['asks']}) must be more than zero, not {wanted!r}")
     return float(wanted)
 
 

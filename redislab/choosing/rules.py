@@ -52,7 +52,7 @@ class Rules:
         try:
             return cls(tomllib.loads(text))
         except tomllib.TOMLDecodeError as error:
-            raise ValueError(f"{path} is no TOML: {error}") from None
+            raise ValueError(f"{path} is not valid TOML: {error}") from None
 
     def change(
         self, changes: Mapping[str, str | float] | None = None, **more: str | float

@@ -35,7 +35,7 @@ VIEWS = {
 SCRIPTED = {
     "ring": ("ring", "RingView"),
     "gossip": ("gossip", "GossipView"),
-    "byhand": ("byhand", "HandView"),
+    "byhand": ("byhand", "ManualFailoverView"),
     "partition": ("partition", "PartitionView"),
 }
 """The module and class of each view that records its own steps (`script.py`)."""
@@ -57,9 +57,7 @@ def take_over(recording: Recording | str | bytes, time: float | None = None) -> 
         recording = Recording.from_json(recording)
     scenario = recording.meta.get("scenario")
     if not scenario:
-        raise refusal(
-            ValueError(f"this recording does not tell how it came about: {recording.title}")
-        )
+        raise refusal(ValueError(f"this recording has no scenario to replay: {recording.title}"))
     return revive(recording.kind, str(scenario), time, recording)
 
 
@@ -83,7 +81,7 @@ def revive(
         played: View = _shown(*SCRIPTED[kind]).played(told, math.inf if time is None else time)
         return played
     if kind not in VIEWS:
-        raise refusal(ValueError(f"a recording of the kind {kind!r} cannot come alive"))
+        raise refusal(ValueError(f"a recording of the kind {kind!r} cannot be resumed"))
     run = Scenario.from_json(scenario)
     module, name = VIEWS[kind]
     if run.lab == "stack":

@@ -130,7 +130,7 @@ class RunsRecorder:
     def add(self, window: Window) -> None:
         """Record a window of the current run.  Raises ValueError before the first `begin`."""
         if not self._runs:
-            raise ValueError("a window of no run: call begin first")
+            raise ValueError("no run has started: call begin first")
         run = self._runs[-1]
         run.add(window)
         whole = run.histogram

@@ -397,7 +397,7 @@ def _what_info_says(node: NodeState, now: float) -> dict[str, Json]:
 
 def _run_row(incident: Incident) -> dict[str, Json]:
     run = incident.run
-    assert run is not None, "it is over"
+    assert run is not None, "the incident is finished"
     return {
         "number": incident.number,
         "heir": run.heir,

@@ -169,7 +169,7 @@ class View:
 
         The default raises ValueError, because most views expect no messages.
         """
-        raise ValueError(f"a message that nobody expects: {message!r}")
+        raise ValueError(f"unexpected message: {message!r}")
 
     def greeting(self) -> dict[str, Any] | None:
         """Return an extra message for a newly opened front end; most views have none."""

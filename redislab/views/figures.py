@@ -254,7 +254,7 @@ def plan_capacity(
     Raises ValueError for values that are not positive.
     """
     if min(peak_qps, node_qps, data_bytes, node_bytes) <= 0 or not 0 < headroom <= 1:
-        raise ValueError("loads and limits are positive, headroom lies above 0 and up to 1")
+        raise ValueError("loads and limits must be positive, and headroom must be in (0, 1]")
     return CapacityPlan(
         {
             "requests at the peak": math.ceil(peak_qps / (node_qps * headroom)),

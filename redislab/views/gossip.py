@@ -123,7 +123,7 @@ class GossipView(TimedView):
             raise refusal(ValueError(f"{len(self.bus.nodes)} nodes are as many as can be drawn"))
         talking = [node.number for node in self.bus.nodes if node.number not in self.bus.silent]
         if not talking:
-            raise refusal(ValueError("all nodes are silent: nobody would hear of a new one"))
+            raise refusal(ValueError("all nodes are silent: none could meet a new node"))
         friend = talking[0]
         new = name_of(add(self.bus, friend))
         self.recorder.set_meta(names=self.names)
@@ -253,7 +253,7 @@ class GossipView(TimedView):
         if not NODES_MIN <= nodes <= NODES_MAX:
             raise ValueError(f"{NODES_MIN} to {NODES_MAX} nodes can be drawn, not {nodes}")
         if timeout <= 0:
-            raise ValueError(f"a timeout is above zero, not {timeout:g} s")
+            raise ValueError(f"the timeout must be above zero, not {timeout:g} s")
         self.bus = make_bus(nodes, timeout, seed=self._seed, trusts=trusts)
         run(self.bus, timeout)
         self.bus.sent = []

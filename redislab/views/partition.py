@@ -461,7 +461,7 @@ def client_word(writer: Writer, now: float) -> tuple[str, str]:
     if not ended:
         return "has not written yet", "muted"
     last = ended[-1]
-    assert last.ended is not None, "it has ended"
+    assert last.ended is not None, "the write has finished"
     if now - last.ended > 2 * END_SECONDS:
         return "waits", "amber"
     if last.acknowledged:

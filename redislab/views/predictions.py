@@ -190,7 +190,7 @@ def predict(
     if len(choices) == 1 or len(set(choices)) != len(choices):
         raise ValueError("give at least two different choices, or none if the answer is a number")
     if tolerance < 0:
-        raise ValueError("the tolerance is a share of the answer, zero or more")
+        raise ValueError("the tolerance is a fraction of the answer and must not be negative")
     return Prediction(Question(question, tuple(choices), unit, tolerance))
 
 

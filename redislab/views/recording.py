@@ -235,7 +235,7 @@ class Recorder:
             ValueError: This recorder already has frames.
         """
         if self._frames:
-            raise ValueError("this recording has begun already")
+            raise ValueError("this recorder already has frames")
         self._frames = [frame for frame in recording.frames if frame.time <= until]
         self._events = [event for event in recording.events if event.time <= until]
         self.revision += 1

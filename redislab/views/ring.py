@@ -163,9 +163,11 @@ class RingView(View):
         """
         name = node.strip()
         if not name:
-            raise refusal(ValueError("a node has a name"), "Type a name for the node first.")
+            raise refusal(ValueError("a node needs a name"), "Type a name for the node first.")
         if len(name) > NAME_MAX:
-            raise refusal(ValueError(f"a name has {NAME_MAX} characters at most, not {len(name)}"))
+            raise refusal(
+                ValueError(f"a name is limited to {NAME_MAX} characters, not {len(name)}")
+            )
         if len(self.ring.nodes) >= NODES_MAX:
             raise refusal(ValueError(f"there is room for {NODES_MAX} nodes"))
         ring = self.ring.add(name, _weight(weight))
@@ -180,7 +182,7 @@ class RingView(View):
         """
         self._check(node)
         if len(self.ring.nodes) == 1:
-            error = ValueError(f"{node} is the last node: nobody would be left to have the keys")
+            error = ValueError(f"{node} is the last node: no node would be left to hold the keys")
             raise refusal(error, f'"{node}" is the last node, and the keys need one.')
         ring = self.ring.remove(node)
         return self._step(f"remove {node}", ring if self._is_given else self._made(ring.weights))
@@ -206,7 +208,7 @@ class RingView(View):
     def find(self, key: str) -> str:
         """Show where a key is placed and return its owner; raise ValueError for an empty key."""
         if not key:
-            raise refusal(ValueError("a key has at least one character"))
+            raise refusal(ValueError("a key needs at least one character"))
         self._looked = key
         self._record(f"find {key}")
         return self.ring.owner(key)
@@ -405,13 +407,13 @@ def _differ(before: Sequence[str], now: Sequence[str]) -> list[Json]:
 
 def _weight(weight: int) -> int:
     if not 1 <= weight <= WEIGHT_MAX:
-        raise ValueError(f"a weight is a whole number from 1 to {WEIGHT_MAX}, not {weight}")
+        raise ValueError(f"a weight must be an integer from 1 to {WEIGHT_MAX}, not {weight}")
     return weight
 
 
 def _points(count: int) -> int:
     if not 1 <= count <= POINTS_MAX:
-        raise ValueError(f"a node has 1 to {POINTS_MAX} points for a weight of 1, not {count}")
+        raise ValueError(f"points per weight must be from 1 to {POINTS_MAX}, not {count}")
     return count
 
 

@@ -107,7 +107,7 @@ def read(text: str) -> dict[str, Any]:
     """
     told = json.loads(text)
     if not isinstance(told, dict) or told.get("version") != VERSION or "steps" not in told:
-        raise ValueError(f"these are no steps of a view, of version {VERSION}")
+        raise ValueError(f"not a view script of version {VERSION}")
     return told
 
 

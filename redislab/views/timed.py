@@ -74,7 +74,9 @@ class TimedView(View, ABC):
             error = RuntimeError("this view cannot let time run: its lab is closed or in real time")
             raise refusal(error)
         if speed is not None and speed not in SPEEDS:
-            raise ValueError(f"there are the speeds {', '.join(f'{each:g}' for each in SPEEDS)}")
+            raise ValueError(
+                f"the speed must be one of {', '.join(f'{each:g}' for each in SPEEDS)}"
+            )
         if speed is not None and "speed" in self.panel:
             self.panel["speed"].value = speed
         self._turns += 1

@@ -69,9 +69,9 @@ def test_needs_are_numbers_that_make_sense():
     assert choose(writes=np.int64(50)).needs["writes"] == 50
     with pytest.raises(TypeError, match="no need 'write'; did you mean writes"):
         choose(write=5)
-    with pytest.raises(TypeError, match="writes is a number of /s, not '5'"):
+    with pytest.raises(TypeError, match="writes must be a number of /s, not '5'"):
         choose(writes="5")
-    with pytest.raises(ValueError, match=r"data_gb \(data now\) is more than zero, not -1"):
+    with pytest.raises(ValueError, match=r"data_gb \(data now\) must be more than zero, not -1"):
         choose(data_gb=-1)
     with pytest.raises(KeyError, match="did you mean cluster"):
         choose()["clusters"]

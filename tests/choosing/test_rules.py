@@ -81,7 +81,7 @@ def test_a_file_of_ones_own_is_read_however_it_was_saved(tmp_path):
     own.write_bytes(b"\xef\xbb\xbf" + text.encode())
     assert choose(rules=Rules.read(own), writes=100)["replicas"]["lost"] == 500
     own.write_text("[needs\n")
-    with pytest.raises(ValueError, match=r"mine\.toml is no TOML"):
+    with pytest.raises(ValueError, match=r"mine\.toml is not valid TOML"):
         Rules.read(own)
     own.write_text("[needs.data_gb]\nis = 1\n")
     with pytest.raises(ValueError, match=r"rules need a section \[assume"):

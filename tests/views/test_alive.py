@@ -159,16 +159,16 @@ def test_a_reader_does_otherwise_from_there():
 
 def test_what_cannot_come_alive_says_so():
     view = VIEWS["ring"]()
-    with pytest.raises(ValueError, match="the kind 'wire' cannot come alive"):
+    with pytest.raises(ValueError, match="the kind 'wire' cannot be resumed"):
         revive("wire", "{}")
-    with pytest.raises(ValueError, match="no steps of a view"):
+    with pytest.raises(ValueError, match="not a view script"):
         revive("ring", '{"version": 1}')
     told = json.loads(view.recording.meta["scenario"])
     told["steps"][0]["do"] = "close"
     with pytest.raises(ValueError, match="has no step 'close'"):
         revive("ring", json.dumps(told))
     wrong = type(view.recording)("ring", "A ring", view.recording.frames)
-    with pytest.raises(ValueError, match="does not tell how it came about: A ring"):
+    with pytest.raises(ValueError, match="has no scenario to replay: A ring"):
         take_over(wrong)
 
 

@@ -91,7 +91,7 @@ def test_what_cannot_be_drawn_is_refused():
     for wrong, said in (
         (lambda: GossipView(2), "3 to 16 nodes can be drawn, not 2"),
         (lambda: GossipView(17), "3 to 16 nodes can be drawn, not 17"),
-        (lambda: GossipView(5, 0), "a timeout is above zero, not 0 s"),
+        (lambda: GossipView(5, 0), "the timeout must be above zero, not 0 s"),
         (lambda: GossipView(5).silence("n9"), "no node 'n9'; there are n1, n2, n3, n4, n5"),
         (lambda: GossipView(5).restart(40, 1.0), "not 40"),
     ):
@@ -104,7 +104,7 @@ def test_what_cannot_be_drawn_is_refused():
     view = GossipView(3, 1.0)
     for name in view.names:
         view.silence(name)
-    with pytest.raises(ValueError, match="nobody would hear of a new one"):
+    with pytest.raises(ValueError, match="none could meet a new node"):
         view.add()
 
 

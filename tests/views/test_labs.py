@@ -72,7 +72,9 @@ def test_the_dashboard_runs_and_keeps_the_runs_side_by_side(world):
     assert recording.frames[-1].state["requests"] > 0
 
 
-@pytest.mark.parametrize(("test", "each"), [("GET", 8192 + 9), ("LRANGE_100", 100 * (8192 + 9))])
+@pytest.mark.parametrize(
+    ("test", "reply_bytes"), [("GET", 8192 + 9), ("LRANGE_100", 100 * (8192 + 9))]
+)
 def test_a_reading_test_reads_values_of_the_size_that_was_chosen(test, each):
     with SingleLab(world="sim", seed=1) as lab:
         dashboard = BenchmarkDashboard.of(lab, seconds=0.1)

@@ -105,13 +105,13 @@ def test_what_cannot_be_is_refused_and_nothing_changes():
     frames = len(view.recording.frames)
     for wrong, said in (
         (lambda: view.add("A"), "'A' is there already"),
-        (lambda: view.add("  "), "a node has a name"),
-        (lambda: view.add("x" * 65), "a name has 64 characters at most, not 65"),
-        (lambda: view.find(""), "a key has at least one character"),
-        (lambda: view.add("B", 0), "a weight is a whole number from 1 to 10, not 0"),
+        (lambda: view.add("  "), "a node needs a name"),
+        (lambda: view.add("x" * 65), "a name is limited to 64 characters, not 65"),
+        (lambda: view.find(""), "a key needs at least one character"),
+        (lambda: view.add("B", 0), "a weight must be an integer from 1 to 10, not 0"),
         (lambda: view.remove("A"), "A is the last node"),
         (lambda: view.remove("Z"), "no node 'Z'; there are A"),
-        (lambda: view.set_points(0), "a node has 1 to 1000 points for a weight of 1, not 0"),
+        (lambda: view.set_points(0), "points per weight must be from 1 to 1000, not 0"),
         (lambda: RingView([]), "there has to be a node"),
         (lambda: RingView("AB", hash="sha1"), "sha1"),
     ):

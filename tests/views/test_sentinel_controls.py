@@ -94,7 +94,7 @@ def test_time_runs_step_by_step_while_somebody_looks(make):
         assert view.greeting() == {"type": "clock", "turn": None}
         ask(view, turn + 1)
         assert lab.now == at
-        with pytest.raises(ValueError, match=r"there are the speeds 0\.25, 0\.5, 1, 2"):
+        with pytest.raises(ValueError, match=r"the speed must be one of 0\.25, 0\.5, 1, 2"):
             view.play(3.0)
         view.play()
         assert status.value == ""
