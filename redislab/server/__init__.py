@@ -1,19 +1,18 @@
-"""One Redis node: clients, dispatch, configuration, INFO.
+"""The Redis server: clients, command dispatch, configuration and INFO for one node.
 
-Begin with `node.py`, then follow a request. `session.py` is a connection and the hot path.
-`dispatch.py` and `gates.py` decide whether a command may run. `commands.py` joins its handler with
-the facts of `facts/`. A handler returns the bytes of its reply: nothing stands between it and the
-socket, and a script reads the same bytes.
+Start with `node.py`, then follow a request. `session.py` handles a connection and is the hot path.
+`dispatch.py` and `prechecks.py` decide whether a command may run. `commands.py` pairs each handler
+with its spec from `command_specs/`. A handler returns its reply as encoded bytes, which go straight
+to the socket; scripts read the same bytes.
 
-`environment.py` is what the outside world hands to a node: its clock, its chance, its log, its
-disk. `machine.py` has the calls that only some systems know, each beside what does the same on
-Windows, `tls.py` what encrypted connections need, and `heldfiles.py` the files of a system that
-lets nobody rename what is open. `reading.py` has the timers of everybody who judges others by a
-clock: they read first what has come. `host.py` is what a Sentinel and a member of a cluster need of
-their node.
+`environment.py` defines what the outside world provides to a node: clock, random source, log and
+disk. `system.py` wraps platform-specific calls with their Windows fallbacks, `tls.py` sets up
+encrypted connections, and `windows_files.py` works around Windows refusing to rename open files.
+`timers.py` has timers that drain pending socket reads before a timeout fires. `host.py` defines
+what Sentinel and Cluster need from their node.
 
-Four rooms belong to every request: `configuration/` (redis.conf and CONFIG), `access/` (users),
-`clients/` and `scripting/`. Two more take in what a node writes, and `propagation.py` feeds both:
+Four subpackages take part in request handling: `configuration/` (redis.conf and CONFIG), `access/`
+(ACL users), `clients/` and `scripting/`. Two more consume a node's writes, fed by `propagation.py`:
 `replication/` and `persistence/`.
 """
 

@@ -1,7 +1,7 @@
-"""Commands for what a node does not have: Redis Cluster and modules.
+"""Stub commands for features that a standalone node lacks: Redis Cluster and modules.
 
-They are there, as in a Redis 7.0 that runs without either, and answer as it does: client libraries
-ask, and read from the error that there is no cluster (`src/cluster.c`, `src/module.c`).
+They reply like a Redis 7.0 running without either feature, because client libraries detect a
+standalone server from the error (`src/cluster.c`, `src/module.c`).
 """
 
 from __future__ import annotations
@@ -34,13 +34,13 @@ _OF_CLUSTERS = [name.decode() for name in COMMANDS if name.startswith(b"cluster|
 
 @command("asking", "readonly", "readwrite", *_OF_CLUSTERS)
 def in_a_cluster_only(c: Client, args: list[bytes]) -> Reply:
-    """ASKING, READONLY, READWRITE, and CLUSTER with any subcommand."""
+    """Reject ASKING, READONLY, READWRITE and every CLUSTER subcommand."""
     raise CommandError(_NO_CLUSTER)
 
 
 @command("module|list")
 def module_list(c: Client, args: list[bytes]) -> Reply:
-    """MODULE LIST: there is none."""
+    """MODULE LIST: always empty."""
     return array([])
 
 
@@ -52,7 +52,7 @@ def module_help(c: Client, args: list[bytes]) -> Reply:
 
 @command("module|load", "module|loadex")
 def module_load(c: Client, args: list[bytes]) -> Reply:
-    """MODULE LOAD path [arg ...], and LOADEX: modules are of C, and cannot be loaded."""
+    """MODULE LOAD path [arg ...] and LOADEX: always fail, because modules are C libraries."""
     path = args[2].decode("utf-8", "replace")
     c.node.log.warning(f"Module {path} failed to load: this server does not support modules")
     raise CommandError(_NOT_LOADED)

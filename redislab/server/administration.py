@@ -1,7 +1,7 @@
-"""Small commands about the server as a whole: TIME LASTSAVE MEMORY LOLWUT.
+"""Small server administration commands: TIME, MEMORY and LOLWUT.
 
-Follows `src/server.c`, `src/object.c` (MEMORY) and `src/lolwut.c`
-of Redis 7.0. MEMORY USAGE is with the keyspace, in `redislab.engine.memory`.
+Follows `src/server.c`, `src/object.c` (MEMORY) and `src/lolwut.c` of Redis 7.0. MEMORY USAGE is
+implemented in `redislab.engine.memory`.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ _HELP = (
 
 @command("time")
 def time(c: Client, args: list[bytes]) -> Reply:
-    """TIME: seconds since the epoch, and microseconds of that second."""
+    """TIME: the Unix time as seconds and microseconds."""
     now = int(c.node.environment.unix_time() * 1e6)
     return bulks([b"%d" % (now // 1_000_000), b"%d" % (now % 1_000_000)])
 
@@ -66,19 +66,19 @@ def memory_doctor(c: Client, args: list[bytes]) -> Reply:
 
 @command("memory|malloc-stats")
 def memory_malloc_stats(c: Client, args: list[bytes]) -> Reply:
-    """MEMORY MALLOC-STATS: ours is no jemalloc."""
+    """MEMORY MALLOC-STATS: unsupported, because the allocator is not jemalloc."""
     return verbatim(b"Stats not supported for the current allocator", c.resp)
 
 
 @command("memory|purge")
 def memory_purge(c: Client, args: list[bytes]) -> Reply:
-    """MEMORY PURGE: nothing to do."""
+    """MEMORY PURGE: a no-op."""
     return OK
 
 
 @command("memory|stats")
 def memory_stats(c: Client, args: list[bytes]) -> Reply:
-    """MEMORY STATS: the figures of `INFO memory`, with those of each database."""
+    """MEMORY STATS: the metrics of `INFO memory`, plus the overhead of each database."""
     node, stats = c.node, c.node.stats
     used = stats.used_memory()
     stats.peak_bytes = max(stats.peak_bytes, used)
@@ -148,7 +148,7 @@ def memory_help(c: Client, args: list[bytes]) -> Reply:
 
 @command("lolwut")
 def lolwut(c: Client, args: list[bytes]) -> Reply:
-    """LOLWUT [VERSION n] [...]: a piece of generative art, a sky of as many stars as asked for."""
+    """LOLWUT [VERSION n] [...]: generative art, a random starry sky of the requested size."""
     numbers = [int(word) for word in args[1:] if word.isdigit()][:2]
     width, height = (*numbers, 66, 8)[:2] if len(numbers) == 2 else (66, 8)
     width, height = min(max(width, 1), 200), min(max(height, 1), 60)

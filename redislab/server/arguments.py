@@ -1,4 +1,4 @@
-"""Reading the arguments that only server commands take: timeouts, ids, ranges."""
+"""Argument parsers used only by server commands: timeouts, IDs and ranges."""
 
 from __future__ import annotations
 
@@ -7,12 +7,12 @@ from redislab.engine.errors import CommandError
 
 
 def integer_argument(text: bytes) -> int:
-    """A signed 64-bit integer; the usual error for anything else."""
+    """Parse a signed 64-bit integer; raise the standard error for anything else."""
     return parse_int(text)
 
 
 def long_argument(text: bytes, least: int, most: int) -> int:
-    """An integer in a range, with the error that names the range (`getRangeLong...`)."""
+    """Parse an integer within a range; the error names the range (`getRangeLong...`)."""
     number = parse_int(text)
     if not least <= number <= most:
         raise CommandError(f"ERR value is out of range, value must between {least} and {most}")
@@ -20,7 +20,7 @@ def long_argument(text: bytes, least: int, most: int) -> int:
 
 
 def timeout_seconds(text: bytes) -> float:
-    """A timeout given in milliseconds, as seconds from now."""
+    """Parse a relative timeout in milliseconds and return it in seconds."""
     number = parse_int(text, "ERR timeout is not an integer or out of range")
     if number < 0:
         raise CommandError("ERR timeout is negative")

@@ -1,8 +1,8 @@
-"""Clients that wait: BLPOP and its kin.
+"""Blocked clients: BLPOP and the other blocking commands.
 
-A command that finds nothing returns a `Block`. The client then stands in a queue at each of its
-keys, and is served in order of arrival when a command has put something there, before the next
-command runs (`src/blocked.c` of Redis 7.0).
+A command that finds no data returns a `Block`. The client then joins a queue for each of its keys.
+When a command adds data to a key, its clients are served in FIFO order before the next command runs
+(`src/blocked.c` of Redis 7.0).
 """
 
 from __future__ import annotations
@@ -20,20 +20,20 @@ if TYPE_CHECKING:
 
 
 class Blocking:
-    """The waiting clients of one node."""
+    """The blocked clients of one node."""
 
     def __init__(self, node: Node) -> None:
         self.node = node
         self.queues: dict[tuple[int, bytes], dict[Client, None]] = {}
         self.timers: dict[Client, asyncio.TimerHandle] = {}
         self.requests: dict[Client, list[bytes]] = {}
-        self.told_of_ends = 0  # how many are waked by the end of their key as well
+        self.told_of_ends = 0  # clients that also unblock when their key is deleted
 
     def __len__(self) -> int:
         return len(self.requests)
 
     def block(self, client: Client, block: Block, args: list[bytes]) -> None:
-        """Let a client wait."""
+        """Block a client on the keys of `block` and start its timeout."""
         client.blocked = block
         self.told_of_ends += block.unblocked_by_deletion
         self.requests[client] = args
@@ -48,7 +48,7 @@ class Blocking:
             client.session.waiting = True
 
     def forget(self, client: Client) -> None:
-        """A client waits no more: it was served, or it is gone."""
+        """Remove a client from the wait queues after it was served or disconnected."""
         block, client.blocked = client.blocked, None
         if block is None:
             return
@@ -71,7 +71,7 @@ class Blocking:
             client.session.waiting = False
 
     def time_out(self, client: Client) -> None:
-        """A client has waited long enough; a sleeping node notices when it wakes."""
+        """Time out a blocked client; a sleeping node defers this until it wakes."""
         block = client.blocked
         if block is None:
             return
@@ -82,7 +82,7 @@ class Blocking:
         self.release(client, block.on_timeout)
 
     def release(self, client: Client, reply: bytes) -> None:
-        """Answer a waiting client and let it go on with its pipeline."""
+        """Send a blocked client its reply and resume its pipeline."""
         self.forget(client)
         answered = answer(client, reply)
         if isinstance(answered, bytes):
@@ -93,7 +93,7 @@ class Blocking:
     def serve_ready(self) -> None:
         """Serve the clients whose keys have received data, in the order the keys became ready.
 
-        While a slow script runs, or the node sleeps, they wait for the end of that.
+        Deferred while a slow script runs or the node sleeps.
         """
         if self.node.scripts.slow.client is not None or self.node.asleep:
             return
@@ -106,14 +106,14 @@ class Blocking:
             values = database.values
             for client in list(self.queues.get((index, key), ())):
                 if key not in values and not self.told_of_ends:
-                    break  # those before have taken it all
+                    break  # earlier clients consumed all the data
                 self._serve(client, key)
 
     def _serve(self, client: Client, key: bytes) -> None:
         block, node = client.blocked, self.node
         if block is None:
             return
-        # What the command changes is changed by this client, who is told of it behind the reply.
+        # Attribute the changes to this client, whose invalidations then follow its reply.
         author, node.current = node.current, client
         began = node.clock()
         try:

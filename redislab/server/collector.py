@@ -1,10 +1,10 @@
-"""Python's collector of cycles in a program that is a server and nothing else.
+"""Garbage collector tuning for a dedicated server process.
 
-The collector looks through every container there is whenever their number has grown by a quarter:
-with some hundred thousand lists and hashes that stops the node for a second. So a server looks
-after it by itself. Once a second it collects what is new, and takes what has survived out of the
-collector's sight. Data come and go by reference counts alone, which is unaffected; what could be
-missed is a cycle that lived for longer than a second, and node code makes none.
+Python's cycle collector scans every container whenever their number has grown by a quarter. With a
+few hundred thousand lists and hashes, that stalls the node for a second. So the server collects
+manually: once a second it collects the young objects and freezes the survivors. Data is freed by
+reference counting, which is unaffected. Only a cycle that lives longer than a second could leak,
+and node code creates none.
 """
 
 from __future__ import annotations
@@ -12,18 +12,18 @@ from __future__ import annotations
 import gc
 from collections.abc import Callable
 
-# The two young generations: what was made since the last time.
+# The two young generations: objects allocated since the last collection.
 _YOUNG = 1
 
 
 def take_over(hz: int) -> Callable[[], None]:
-    """Stop the automatic collection.
+    """Disable automatic garbage collection and return a cron task that replaces it.
 
     Args:
-        hz: how often a second what is returned will be called.
+        hz: How many times per second the task will be called.
 
     Returns:
-        What the cron of the node has to call.
+        The task to add to the node's cron.
     """
     gc.collect()
     gc.freeze()

@@ -1,8 +1,8 @@
-"""The COMMAND family: what a node tells about its commands.
+"""COMMAND and its subcommands: introspection of a node's command table.
 
-Follows `commandCommand` and its neighbors in `src/server.c` of Redis 7.0, type for type: flags are
-simple strings in a set, tips bulk strings in a set, a container's subcommands an array. A node
-tells only of commands that it has; the facts come from `redislab.server.facts`.
+Follows `commandCommand` and related functions in `src/server.c` of Redis 7.0, with the same reply
+types: flags are a set of simple strings, tips a set of bulk strings, and a container's subcommands
+an array. Only implemented commands are reported; the metadata comes from `redislab.server.facts`.
 """
 
 from __future__ import annotations
@@ -42,13 +42,13 @@ def command_(c: Client, args: list[bytes]) -> bytes:
 
 @command("command|count")
 def command_count(c: Client, args: list[bytes]) -> bytes:
-    """COMMAND COUNT: how many there are, subcommands left out."""
+    """COMMAND COUNT: the number of commands, excluding subcommands."""
     return integer(len(c.node.commands))
 
 
 @command("command|info")
 def command_info(c: Client, args: list[bytes]) -> bytes:
-    """COMMAND INFO [name ...]: describe some, a null for each that is unknown."""
+    """COMMAND INFO [name ...]: describe commands; an unknown name yields a null."""
     if len(args) == 2:
         return command_(c, args)
     found = [_lookup(c, name) for name in args[2:]]
@@ -57,7 +57,7 @@ def command_info(c: Client, args: list[bytes]) -> bytes:
 
 @command("command|docs")
 def command_docs(c: Client, args: list[bytes]) -> bytes:
-    """COMMAND DOCS [name ...]: document some; the unknown are left out."""
+    """COMMAND DOCS [name ...]: return documentation; unknown names are omitted."""
     entries = [_lookup(c, name) for name in args[2:]] if args[2:] else c.node.commands.values()
     return map_(
         [reply for entry in entries if entry for reply in _named_docs(entry, c.resp)], c.resp
@@ -66,7 +66,7 @@ def command_docs(c: Client, args: list[bytes]) -> bytes:
 
 @command("command|list")
 def command_list(c: Client, args: list[bytes]) -> bytes:
-    """COMMAND LIST [FILTERBY kind value]: names, those of subcommands as well."""
+    """COMMAND LIST [FILTERBY kind value]: list command names, including subcommands."""
     facts = [entry.fact for entry in _all_entries(c)]
     if len(args) == 2:
         return bulks([fact.name for fact in facts])
@@ -85,13 +85,13 @@ def command_list(c: Client, args: list[bytes]) -> bytes:
 
 @command("command|getkeys")
 def command_getkeys(c: Client, args: list[bytes]) -> bytes:
-    """COMMAND GETKEYS command [arg ...]: the keys of a call that is not made."""
+    """COMMAND GETKEYS command [arg ...]: return the keys of a command without running it."""
     return bulks([args[2 + at] for at, _ in _keys(c, args[2:])])
 
 
 @command("command|getkeysandflags")
 def command_getkeysandflags(c: Client, args: list[bytes]) -> bytes:
-    """COMMAND GETKEYSANDFLAGS command [arg ...]: the keys and what happens to each."""
+    """COMMAND GETKEYSANDFLAGS command [arg ...]: return the keys with their access flags."""
     return array(
         [array([bulk(args[2 + at]), _statuses(flags, c.resp)]) for at, flags in _keys(c, args[2:])]
     )
@@ -110,7 +110,7 @@ def _all_entries(c: Client) -> Iterator[Entry]:
 
 
 def _lookup(c: Client, name: bytes) -> Entry | None:
-    """A command or, as `config|get`, a subcommand."""
+    """Look up a command, or a subcommand written like `config|get`."""
     container, bar, subcommand = name.lower().partition(b"|")
     entry = c.node.commands.get(container)
     return entry.subcommands.get(subcommand) if entry and bar else entry
@@ -141,7 +141,7 @@ def _statuses(values: tuple[str, ...], resp: int) -> bytes:
 
 
 def _info(entry: Entry, resp: int) -> bytes:
-    """One command as COMMAND INFO describes it: an array of ten."""
+    """Encode one command's COMMAND INFO reply, an array of ten elements."""
     fact = entry.fact
     told = details(fact)
     children = [_info(child, resp) for child in entry.subcommands.values()]
@@ -196,7 +196,7 @@ def _named_docs(entry: Entry, resp: int) -> tuple[bytes, bytes]:
 
 
 def _docs(entry: Entry, resp: int) -> bytes:
-    """One command as COMMAND DOCS documents it."""
+    """Encode one command's COMMAND DOCS reply."""
     fact = entry.fact
     told = details(fact)
     fields = {

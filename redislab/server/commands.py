@@ -1,7 +1,8 @@
-"""The command table of a node: handler, facts and counters of each command.
+"""The command table of a node: the handler, spec and statistics of each command.
 
-The handlers register themselves (`redislab.engine.table`), the facts stand in
-`redislab.server.facts`, and a node joins the two here, for counters are its own.
+Handlers register themselves (`redislab.engine.table`) and specs are defined in
+`redislab.server.facts`. Each node builds its own table from the two, because statistics are per
+node.
 """
 
 from __future__ import annotations
@@ -19,19 +20,19 @@ from redislab.server.facts import COMMANDS, Catalog
 if TYPE_CHECKING:
     from redislab.server.facts import CommandFact
 
-# Durations are counted in steps of a sixteenth of an octave, up from a nanosecond.
+# Latency histogram bucket bounds in nanoseconds: 16 buckets per power of two.
 STEPS = tuple(int(2 ** (step / 16)) for step in range(31 * 16))
 _BOUNDS = tuple(nanoseconds / 1e9 for nanoseconds in STEPS)
 
 
 class Entry:
-    """One command of one node.
+    """An entry in a node's command table.
 
     Attributes:
-        least, most: how many words a request may have, the command's name among them.
-        times: durations of calls, in seconds, that were not yet counted into the figures below.
-            A session only appends to it: that is quicker than counting.
-        rejected, failed: what `INFO commandstats` reports.
+        min_arity, max_arity: The allowed number of arguments, including the command name.
+        times: Call durations in seconds that are not aggregated yet. Sessions only append here,
+            which is faster than updating the histogram.
+        rejected, failed: The counters that `INFO commandstats` reports.
     """
 
     __slots__ = (
@@ -54,7 +55,7 @@ class Entry:
     def __init__(self, fact: CommandFact, handler: Handler | None) -> None:
         self.fact = fact
         self.name = fact.name.decode()
-        # Returns a `Reply`, and nothing but bytes where the command is a quick one.
+        # Returns a `Reply`; always bytes for a fast-path command.
         self.handler: Callable[..., Any] = handler or _container
         self.least = abs(fact.arity)
         self.most = fact.arity if fact.arity > 0 else sys.maxsize
@@ -65,7 +66,7 @@ class Entry:
         self.reset()
 
     def reset(self) -> None:
-        """Forget the counters, as CONFIG RESETSTAT does."""
+        """Reset the statistics, as CONFIG RESETSTAT does."""
         self.times.clear()
         self._calls = 0
         self._seconds = 0.0
@@ -74,7 +75,7 @@ class Entry:
         self.failed = 0
 
     def fold(self) -> None:
-        """Count the calls since the last time into the figures."""
+        """Move the pending durations into the totals and the histogram."""
         times = self.times
         if not times:
             return
@@ -91,16 +92,16 @@ class Entry:
         times.clear()
 
     def tell_first_call(self, called: list[Entry]) -> None:
-        """Have this entry added to a list once it is called: of some 250 few ever are."""
+        """Append this command to `called` on its first call; few of the 250 or so are ever used."""
         self.times = _FirstCall(self, called)
 
     def forget_durations(self) -> None:
-        """Keep the sums, forget how the calls were spread."""
+        """Clear the latency histogram but keep the totals."""
         self.fold()
         self._steps.clear()
 
     def count(self, calls: int, seconds: float) -> None:
-        """Count calls that came one right after the other, each with the mean duration."""
+        """Record consecutive calls that took `seconds` in total, each at the mean duration."""
         if calls == 1:
             self.times.append(seconds)
             return
@@ -113,16 +114,16 @@ class Entry:
 
     @property
     def calls(self) -> int:
-        """How often it was called."""
+        """The number of calls."""
         return self._calls + len(self.times)
 
     @property
     def seconds(self) -> float:
-        """How long all calls took together."""
+        """The total duration of all calls."""
         return self._seconds + sum(self.times)
 
     def durations(self) -> list[tuple[int, int]]:
-        """Counts of calls by duration: (nanoseconds at most, calls), in ascending order."""
+        """Return the histogram as ascending (upper bound in nanoseconds, calls) pairs."""
         self.fold()
         last = len(STEPS) - 1
         return [(STEPS[min(step, last)], calls) for step, calls in sorted(self._steps.items())]
@@ -132,7 +133,7 @@ class Entry:
 
 
 class _FirstCall(list[float]):
-    """Stands for the `times` of an entry that was never called; costs nothing after that."""
+    """A placeholder for `times` that detects a command's first call, then replaces itself."""
 
     def __init__(self, entry: Entry, called: list[Entry]) -> None:
         super().__init__()
@@ -140,23 +141,23 @@ class _FirstCall(list[float]):
         self._called = called
 
     def note(self) -> None:
-        """The entry is called from now on."""
+        """Register the command as called and give it a plain list."""
         self._entry.times = []
         self._called.append(self._entry)
 
     def append(self, seconds: float) -> None:
-        """Count its first call."""
+        """Record the command's first call."""
         self.note()
         self._entry.times.append(seconds)
 
 
 def _container(c: object, args: list[bytes]) -> bytes:
-    """Stands for a command that has only subcommands; dispatch never calls it."""
+    """Placeholder handler for a command with only subcommands; dispatch never calls it."""
     message = f"{args[0]!r} has no handler of its own"
     raise AssertionError(message)
 
 
-# The files whose import registers commands; data commands are listed in redislab.engine.
+# Modules that register commands on import; data commands are listed in redislab.engine.
 FAMILIES = (
     "clients.connection",
     "commandinfo",
@@ -194,12 +195,12 @@ def build_table(
     handlers: Mapping[bytes, Handler] = HANDLERS,
     catalog: Catalog = COMMANDS,
 ) -> dict[bytes, Entry]:
-    """A table with every command that has a handler, by lower-case name.
+    """Build a table of every command that has a handler, keyed by lowercase name.
 
     Args:
-        renamed: new names of commands (`rename-command`); an empty one takes the command away.
-        handlers: by full name.
-        catalog: the facts about them.
+        renamed: New command names (`rename-command`); an empty name disables the command.
+        handlers: Handlers by full name.
+        catalog: Command specs by full name.
     """
     table: dict[bytes, Entry] = {}
     for name, handler in handlers.items():
@@ -215,12 +216,12 @@ def build_table(
 
 
 def all_entries(commands: dict[bytes, Entry]) -> list[Entry]:
-    """Every command, each container before its subcommands."""
+    """Return all commands and subcommands, each container before its subcommands."""
     return [each for entry in commands.values() for each in (entry, *entry.subcommands.values())]
 
 
-# Groups whose commands work on data alone: none changes the state of a client or of the node, and
-# but for those that are marked so, or listed below, none ever waits.
+# Groups whose commands only touch data. They never change client or node state, and never block
+# unless they are flagged as blocking or listed below.
 _DATA_GROUPS = frozenset(
     {
         "string",
@@ -240,9 +241,10 @@ _SIMPLE = frozenset({"ping", "echo"})
 
 
 def quick_commands(commands: dict[bytes, Entry]) -> dict[bytes, Entry]:
-    """The commands a session may run by itself, spelled in lower and upper case.
+    """Return the fast-path commands, keyed by both lowercase and uppercase name.
 
-    Not those with subcommands, for their second word must be looked at.
+    A session runs these without `dispatch`. Containers are excluded, because their subcommand needs
+    a second lookup.
     """
     quick = {
         name: entry

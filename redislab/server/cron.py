@@ -1,7 +1,7 @@
-"""The periodic work of a node (`serverCron` in `src/server.c` of Redis 7.0), `hz` times a second.
+"""A node's periodic tasks, run `hz` times a second (`serverCron` in `src/server.c` of Redis 7.0).
 
-Expired keys are removed, rates are sampled, counters are folded, idle clients are closed. A node
-that sleeps, is paused or runs a slow script does not expire keys.
+The cron expires keys, samples rates, aggregates statistics and closes idle clients. A node does not
+expire keys while it sleeps, is paused or runs a slow script.
 """
 
 from __future__ import annotations
@@ -18,18 +18,18 @@ if TYPE_CHECKING:
 
 _SAMPLE_S = 0.1
 _CLIENTS_S = 1.0
-# How many keys one call may look at. Redis limits the time instead, a quarter of it at most; a
-# count keeps a simulation the same on every machine.
+# Maximum keys examined per cycle. Redis limits the time instead, to a quarter of the period; a
+# count keeps simulations deterministic.
 _EXPIRE_KEYS = 2000
 
 
 class Cron:
-    """The timer of one node.
+    """The periodic timer of one node.
 
     Attributes:
-        active_expire: whether keys are removed when their time comes, without being asked for.
-        paused: nothing is done (DEBUG PAUSE-CRON).
-        tasks: what parts built on top of the node want to be called for at every run.
+        active_expire: Whether expired keys are removed without being accessed.
+        paused: Whether the cron is paused (DEBUG PAUSE-CRON).
+        tasks: Callbacks that other components register for every run.
     """
 
     def __init__(self, node: Node) -> None:
@@ -42,11 +42,11 @@ class Cron:
         self._folded_at = -1
 
     def start(self) -> None:
-        """Begin."""
+        """Schedule the first run."""
         self._handle = call_later(self.node.loop, 1 / self.node.config.hz, self._run)
 
     def stop(self) -> None:
-        """End."""
+        """Cancel the next run."""
         if self._handle is not None:
             self._handle.cancel()
             self._handle = None

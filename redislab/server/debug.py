@@ -1,7 +1,7 @@
-"""DEBUG: the subcommands that tests and teaching need (`src/debug.c` of Redis 7.0).
+"""The DEBUG subcommands needed for tests and teaching (`src/debug.c` of Redis 7.0).
 
-DEBUG SLEEP stops the node, not the loop it runs on: no client is served until the time is over, and
-in a simulation the time is virtual. What has to do with files is in `persistence/commands.py`.
+DEBUG SLEEP suspends the node, not its event loop: no client is served until the time is up, and in
+a simulation that time is virtual. File-related subcommands are in `persistence/commands.py`.
 """
 
 from __future__ import annotations
@@ -62,7 +62,7 @@ _HELP = (
 
 @command("debug")
 def debug(c: Client, args: list[bytes]) -> Reply:
-    """DEBUG subcommand ...: DEBUG has no subcommands in the command table, only words."""
+    """DEBUG subcommand ...: dispatched here, since the command table has no DEBUG subcommands."""
     chosen = _WORDS.get(args[1].lower())
     if chosen is None:
         raise unknown_form(args)
@@ -76,7 +76,7 @@ def _sleep(c: Client, args: list[bytes]) -> Reply:
     try:
         seconds = parse_float(args[2])
     except CommandError:
-        seconds = 0.0  # strtod's answer for what is no number
+        seconds = 0.0  # what strtod returns for a non-number
     c.node.sleep(max(seconds, 0.0))
     return OK
 
@@ -167,12 +167,12 @@ def _disable_deny_scripts(c: Client, args: list[bytes]) -> Reply:
 
 
 def _nothing(c: Client, args: list[bytes]) -> Reply:
-    """What tunes a part of Redis that a node here does not have."""
+    """Accept and ignore a subcommand for a Redis internal that this server lacks."""
     return OK
 
 
 def _drop_messages(c: Client, args: list[bytes]) -> Reply:
-    """Only a member of a cluster has messages; it puts another function in this one's place."""
+    """Only validate the argument; a cluster node installs the real packet filter handler."""
     parse_int(args[2])
     return OK
 
@@ -237,7 +237,7 @@ def _example_bignum(resp: int) -> bytes:
 
 
 _MANY = 1 << 20
-# Word: the least and the most words of a request, and what runs it.
+# Subcommand -> (minimum arity, maximum arity, handler).
 _WORDS: dict[bytes, tuple[int, int, Callable[[Client, list[bytes]], Reply]]] = {
     b"sleep": (3, 3, _sleep),
     b"set-active-expire": (3, 3, _set_active_expire),

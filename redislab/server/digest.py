@@ -1,7 +1,7 @@
-"""A digest of data: equal on two nodes if and only if their data is (`src/debug.c` of Redis 7.0).
+"""DEBUG DIGEST: a hash for comparing the data of two nodes (`src/debug.c` of Redis 7.0).
 
-It is the digest of Redis to the letter, so a node here can be compared with a real one. Parts whose
-order means nothing (keys, members of a set) are mixed in with XOR, the others one after the other.
+It matches the digest of Redis exactly, so a node can be compared with a real server. Unordered
+parts (keys, set members) are combined with XOR; ordered parts are chained.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ _STRING, _LIST, _SET, _SORTED_SET, _HASH, _STREAM = 0, 1, 2, 3, 4, 6
 
 
 def dataset_digest(engine: Engine) -> bytes:
-    """The digest of all databases: 20 bytes, zeros for no data."""
+    """Return the 20-byte digest of all databases; all zeros if they are empty."""
     final = _EMPTY
     for db in engine.databases:
         if not len(db):
@@ -31,7 +31,7 @@ def dataset_digest(engine: Engine) -> bytes:
 
 
 def value_digest(db: Keyspace, key: bytes) -> bytes:
-    """The digest of the value at a key: zeros if there is none."""
+    """Return the digest of a key's value; all zeros if the key does not exist."""
     value = db.values.get(key)
     return _EMPTY if value is None else _value(db, key, value, _EMPTY)
 
@@ -70,11 +70,11 @@ def _typed(digest: bytes, number: int) -> bytes:
 
 
 def _mix(digest: bytes, data: bytes | bytearray) -> bytes:
-    """Mix in something whose place matters."""
+    """Add data to a digest so that order matters."""
     return sha1(_xor(digest, data), usedforsecurity=False).digest()
 
 
 def _xor(digest: bytes, data: bytes | bytearray) -> bytes:
-    """Mix in something whose place does not matter."""
+    """Add data to a digest so that order does not matter."""
     other = sha1(data, usedforsecurity=False).digest()
     return (int.from_bytes(digest, "big") ^ int.from_bytes(other, "big")).to_bytes(20, "big")

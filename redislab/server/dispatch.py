@@ -1,8 +1,8 @@
-"""From a request to a reply: every question Redis asks before it runs a command.
+"""Command dispatch: look up a request's command, run the checks, and execute it.
 
-The order of the questions is that of `processCommand` in `src/server.c` of Redis 7.0, because it
-decides which error a client sees when more than one applies. `dispatch` is the long way; a session
-takes a short cut past it for clients in no special state.
+The checks run in the order of `processCommand` in `src/server.c` of Redis 7.0, because the order
+decides which error a client sees when several apply. `dispatch` is the slow path; sessions bypass
+it for clients in no special state.
 """
 
 from __future__ import annotations
@@ -20,24 +20,24 @@ if TYPE_CHECKING:
     from redislab.server.commands import Entry
 
 _SHOWN_BYTES = 128  # of an unknown command and its arguments, as in Redis
-# They read what the commands they call read (see `scripting/`).
+# Tracking records the keys of the commands that these scripts call instead (see `scripting/`).
 _SCRIPTS = frozenset({"eval_ro", "evalsha_ro", "fcall_ro"})
 _NEVER_QUEUED = frozenset({"exec", "discard", "multi", "watch", "quit", "reset"})
 _CROSS_PROTOCOL = frozenset({b"post", b"host:"})
 
 
 def dispatch(client: Client, args: list[bytes]) -> Reply:
-    """Check a request and run it; the reply is ready to send."""
+    """Check and run a request, and return its encoded reply."""
     if client.is_replica:
         return _run_for_replica(client, args)
     return _dispatch(client, args)
 
 
 def _run_for_replica(client: Client, args: list[bytes]) -> Reply:
-    """Run a request of a replica, which has to be one that needs no answer."""
+    """Run a request from a replica, which is disconnected if the request produces a reply."""
     reply = _dispatch(client, args)
     if client.postponed:
-        return reply  # until the node has slept enough
+        return reply  # retried when the node wakes
     if reply != b"":
         client.node.replication.masterside.disconnect_talker(client, reply)
     return b""
@@ -74,10 +74,10 @@ def _dispatch(client: Client, args: list[bytes]) -> Reply:
 
 
 def find(client: Client, args: list[bytes]) -> Entry:
-    """The command a request means.
+    """Look up a request's command and check its arity.
 
     Raises:
-        CommandError: an unknown command or subcommand, or a wrong number of arguments.
+        CommandError: The command or subcommand is unknown, or the arity is wrong.
     """
     entry = client.node.commands.get(args[0].lower())
     if entry is None:
@@ -95,7 +95,7 @@ def find(client: Client, args: list[bytes]) -> Entry:
 
 
 def execute(client: Client, entry: Entry, args: list[bytes]) -> Reply:
-    """Run a command that may run, count it, and send it on; errors become replies."""
+    """Run a checked command, record its statistics and propagate it; errors become replies."""
     node = client.node
     started = node.clock()
     try:
@@ -107,7 +107,7 @@ def execute(client: Client, entry: Entry, args: list[bytes]) -> Reply:
     elapsed = node.clock() - started + node.take_sleep()
     entry.times.append(elapsed)
     if isinstance(reply, Block):
-        reply.spent_s = elapsed  # the slow log is told once it is served
+        reply.spent_s = elapsed  # reported to the slow log once the client is served
     elif elapsed >= node.slow_seconds:
         node.note_slow(client, args, elapsed)
     if client.tracker is not None and "readonly" in entry.flags and entry.name not in _SCRIPTS:
@@ -120,7 +120,7 @@ def execute(client: Client, entry: Entry, args: list[bytes]) -> Reply:
 
 
 def answer(client: Client, reply: Reply) -> Reply:
-    """The reply as the client wants it: as it is, or left out (CLIENT REPLY OFF and SKIP)."""
+    """Return the reply, or nothing under CLIENT REPLY OFF or SKIP."""
     if client.reply_mode == "on" or not isinstance(reply, bytes):
         return reply
     if client.reply_mode == "skip":
@@ -132,7 +132,7 @@ def answer(client: Client, reply: Reply) -> Reply:
 
 
 def _reject(client: Client, refused: CommandError) -> Reply:
-    """The error for a request that was not run; it spoils a transaction under way."""
+    """Return the error for a rejected request, and mark an open transaction as failed."""
     message = refused.message
     entry = client.executing
     if client.multi is not None:
@@ -150,7 +150,7 @@ def _reject(client: Client, refused: CommandError) -> Reply:
 
 
 def _use_up(client: Client, entry: Entry | None) -> None:
-    """What holds for the next request alone, ASKING and CLIENT CACHING, ends with a refused one."""
+    """Clear ASKING and CLIENT CACHING, which a rejected request consumes too."""
     router = client.node.router
     if router is not None:
         router.note_refused(client, entry)

@@ -1,13 +1,13 @@
-"""What a node gets from the world it runs in: clocks, chance, a log, a disk, figures about itself.
+"""The interface between a node and its world: clocks, randomness, log, disk and process metrics.
 
-A node has no clock, no random source and no file of its own, so that the same code runs in virtual
-time and in real time. `Environment` is the whole of that seam beside asyncio.
+A node never accesses a clock, random source or file directly, so the same code runs in virtual and
+in real time. Apart from asyncio, `Environment` is its only link to the outside.
 
-A `Disk` is as much of a file system as Redis's persistence uses. What does not wait for the medium
-in a real kernel does not wait here either: a write goes to the page cache. What does wait, fsync,
-is awaited, so that a loop never stands still for a disk; only a configuration file is rewritten
-with the process standing still for it, as Redis does. Paths are absolute, with slashes, in a
-`str`. Every call raises the OSError that the kernel would.
+`Disk` is the part of a file system that Redis persistence uses. Calls that do not wait for the
+device in a real kernel are synchronous: a write goes to the page cache. fsync is awaited, so the
+event loop never blocks on the disk; only configuration files are rewritten with a blocking sync, as
+in Redis. Paths are absolute `str` values with forward slashes. Every call raises the OSError that
+the kernel would.
 """
 
 from __future__ import annotations
@@ -22,8 +22,8 @@ from redislab.wire.rdb.strings import Compress
 if TYPE_CHECKING:
     from redislab.server.tls import MakeContexts
 
-# How a file is opened: to be read from its beginning; to be written at its end, made if it is
-# missing; or the same, emptied first.
+# "read" starts at the beginning; "append" writes at the end and creates a missing file; "create" is
+# like "append" but truncates first.
 OpenMode = Literal["read", "append", "create"]
 
 
@@ -31,46 +31,46 @@ class DiskFile(Protocol):
     """An open file."""
 
     def read(self, size: int) -> bytes:
-        """At most `size` bytes from where the last read ended; b"" at the end."""
+        """Read up to `size` bytes from the current position; return b"" at end of file."""
         ...
 
     def write(self, data: bytes | bytearray | memoryview) -> int:
-        """Write at the end of the file, into the page cache.
+        """Append data to the file, in the page cache.
 
         Returns:
-            How many bytes were taken: fewer than were given when the disk fills up, as write(2).
+            The number of bytes written. As with write(2), it is short when the disk fills up.
         """
         ...
 
     def truncate(self, size: int) -> None:
-        """Cut the file down to `size` bytes."""
+        """Truncate the file to `size` bytes."""
         ...
 
     def size(self) -> int:
-        """How many bytes it has."""
+        """Return the file size in bytes."""
         ...
 
     async def sync(self) -> None:
-        """fsync: return when what was written before the call is on the medium.
+        """Wait until everything written before the call is on disk (fsync).
 
-        An error means that it may not be, and that a later success does not make up for it.
+        After an error the data may be lost, even if a later sync succeeds.
         """
         ...
 
     def close(self) -> None:
-        """Close it. What was written stays in the page cache."""
+        """Close the file without syncing it."""
         ...
 
 
 class Claim(Protocol):
-    """A file that belongs to one program for as long as it runs."""
+    """A file that one process holds an exclusive lock on while it runs."""
 
     def rewrite(self, data: bytes, *, sync: bool) -> None:
-        """Write the whole file anew, and stand still until it is on the medium if `sync`."""
+        """Replace the file's content; with `sync`, block until it is on disk."""
         ...
 
     def close(self) -> None:
-        """Let others have it. May be called again."""
+        """Release the lock. Idempotent."""
         ...
 
 
@@ -82,96 +82,95 @@ class Disk(Protocol):
         ...
 
     def rename(self, source: str, target: str) -> None:
-        """Give a file another name, in place of the file that has it."""
+        """Rename a file, replacing any existing target."""
         ...
 
     def unlink(self, path: str) -> None:
-        """Take a file's name away."""
+        """Remove a file's directory entry."""
         ...
 
     def mkdir(self, path: str) -> None:
-        """Make a directory; raises FileExistsError if there is one."""
+        """Create a directory; raise FileExistsError if it exists."""
         ...
 
     def listdir(self, path: str) -> list[str]:
-        """The names in a directory, sorted."""
+        """Return the sorted names in a directory."""
         ...
 
     def size(self, path: str) -> int | None:
-        """How many bytes a file has; None if there is no such file."""
+        """Return a file's size in bytes, or None if it does not exist."""
         ...
 
     async def sync_directory(self, path: str) -> None:
-        """Make the names in a directory, as they are now, survive a power failure (fsync)."""
+        """Fsync a directory, so that its current entries survive a power failure."""
         ...
 
     def read(self, path: str) -> bytes:
-        """The bytes of a file."""
+        """Return the content of a file."""
         ...
 
     def overwrite(self, path: str, data: bytes) -> None:
-        """Put a file in the place of what has its name, in one step, and stand still for that.
+        """Replace a file atomically, blocking until the new content is durable.
 
-        Who looks finds the old file or the new one, and the new one survives a power failure. If
-        it fails, the old one is there as it was.
+        Readers see either the old file or the new one. On failure the old file is unchanged.
         """
         ...
 
     def claim(self, path: str) -> Claim:
-        """Have a file for oneself, made empty if it is missing.
+        """Lock a file exclusively, creating it empty if it is missing.
 
         Raises:
-            BlockingIOError: another program has it.
+            BlockingIOError: Another process holds the lock.
         """
         ...
 
 
 class Program(Protocol):
-    """A program of this machine that a node has started (of `subprocess.Popen`)."""
+    """A child process started by a node (a subset of `subprocess.Popen`)."""
 
     @property
     def pid(self) -> int:
-        """Its process id."""
+        """The process ID."""
         ...
 
     def poll(self) -> int | None:
-        """Its exit code, or a signal's number below zero; None while it runs."""
+        """Return the exit code, the negated signal number, or None while it is running."""
         ...
 
     def kill(self) -> None:
-        """End it."""
+        """Kill the process."""
         ...
 
 
-# Starts a program: its absolute path, its arguments (the first is its name), where it is to work.
-# Raises OSError if it cannot be executed.
+# Starts a child process from an absolute path, an argv (starting with the program name) and a
+# working directory. Raises OSError if the program cannot be executed.
 StartProgram = Callable[[str, Sequence[str], str], Program]
 
 
 @dataclass(slots=True)
 class Environment:
-    """A node's surroundings.
+    """The services that the outside world provides to a node.
 
     Attributes:
-        name: the node's name in its lab, such as `redis-6379`.
-        random: the node's own random source.
-        unix_time: seconds since the epoch.
-        clock: a monotonic clock in seconds, fine enough to time one command. In a simulation it
-            is the virtual clock, so a command takes no time there.
-        log: takes one complete line of the log, without its line end.
-        process_id: what INFO and the log show.
-        cpu_time: (system, user) seconds of processor time used so far.
-        rss: bytes of memory resident.
-        disk: the file system that its files are on.
-        directory: where they are unless its configuration says otherwise: `dir`. It may not be
-            there before the first file is written; `disk` makes it then.
-        utc_offset: seconds that the log's clock is ahead of UTC.
-        machine: what INFO shows as `os`, and the machine's memory in bytes.
-        start_program: starts a program of the machine; None where there are none.
-        programs: the paths of programs that `start_program` knows beside the machine's.
-        compress: compresses strings in RDB, as `redislab.wire.rdb.lzf.compress` does; None where
-            none are compressed, as in a simulation: what comes out is not always the same.
-        make_tls: reads certificates, see `tls.py`; None where there is no TLS.
+        name: The node's name in its lab, such as `redis-6379`.
+        random: The node's own random source.
+        unix_time: Returns seconds since the epoch.
+        clock: A monotonic clock in seconds, precise enough to time one command. In a simulation it
+            is the virtual clock, so commands take no time.
+        log: Writes one complete log line, given without a newline.
+        process_id: The PID shown in INFO and the log.
+        cpu_time: Returns the (system, user) CPU seconds used so far.
+        rss: Returns the resident memory in bytes.
+        disk: The file system for the node's files.
+        directory: The default for `dir`. It may not exist until `disk` creates it on the first
+            write.
+        utc_offset: The offset of log timestamps from UTC, in seconds.
+        machine: The `os` field of INFO, and the machine's memory in bytes.
+        start_program: Starts a child process; None if that is not supported.
+        programs: Paths of extra programs that `start_program` knows besides the machine's.
+        compress: Compresses RDB strings, like `redislab.wire.rdb.lzf.compress`. None disables
+            compression, as in a simulation, because the output is not always the same.
+        make_tls: Loads certificates (see `tls.py`); None if TLS is not supported.
     """
 
     name: str

@@ -1,8 +1,7 @@
-"""Keyspace events: who changed what, told over pub/sub (`src/notify.c` of Redis 7.0).
+"""Keyspace notifications, published over pub/sub (`src/notify.c` of Redis 7.0).
 
-`notify-keyspace-events` says which: K for channels by key, E for channels by event, and a letter
-for each class of event. The engine reports changes by the name of the event, from which the class
-follows.
+`notify-keyspace-events` selects them: K for keyspace channels, E for keyevent channels, and one
+letter per event class. The engine reports changes by event name, which determines the class.
 """
 
 from __future__ import annotations
@@ -14,7 +13,7 @@ from redislab.engine.keyspace import REPLACED, Keyspace
 if TYPE_CHECKING:
     from redislab.server.node import Node
 
-# A stands for these; m (misses) and n (new keys) must be asked for by name.
+# The classes that A expands to; m (key misses) and n (new keys) must be enabled explicitly.
 ALL_CLASSES = "g$lshzxetd"
 
 _NAMES = {
@@ -31,7 +30,7 @@ _CLASSES = {name.encode(): letter for letter, names in _NAMES.items() for name i
 
 
 def class_of(event: bytes) -> str:
-    """The class of an event, by its name."""
+    """Return the class letter for an event name."""
     known = _CLASSES.get(event)
     if known is not None:
         return known
@@ -42,7 +41,7 @@ def class_of(event: bytes) -> str:
 
 
 class Events:
-    """The keyspace events of one node."""
+    """The keyspace notification publisher of one node."""
 
     def __init__(self, node: Node) -> None:
         self.node = node
@@ -51,7 +50,7 @@ class Events:
         self._listening = self._tells_new = False
 
     def configure(self, letters: str) -> None:
-        """Follow `notify-keyspace-events`."""
+        """Apply a value of `notify-keyspace-events`."""
         self.by_key, self.by_event = "K" in letters, "E" in letters
         classes = frozenset(letters.replace("A", ALL_CLASSES)) - {"K", "E"}
         self.classes = classes if self.by_key or self.by_event else frozenset()
@@ -72,13 +71,13 @@ class Events:
         engine.on_missed = self._tell_missed if "m" in self.classes else None
 
     def follow_databases(self) -> None:
-        """The values of the databases were replaced: listen to the new ones."""
+        """Observe new keys again after the databases' contents were replaced."""
         if self._tells_new:
             for database in self.node.engine.databases:
                 database.tell_new(self._tell_new)
 
     def tell(self, db: Keyspace, event: bytes, key: bytes) -> None:
-        """Publish an event, if it is of a class that is wanted."""
+        """Publish an event if its class is enabled."""
         if not event or event == REPLACED or class_of(event) not in self.classes:
             return
         publish = self.node.pubsub.publish

@@ -1,13 +1,12 @@
-"""Eviction: keys go when memory is over `maxmemory` (`src/evict.c` of Redis 7.0).
+"""Key eviction when memory exceeds `maxmemory` (`src/evict.c` of Redis 7.0).
 
-Memory is the running count of `stats.py`. As in Redis the choice is an approximation: each
-eviction samples `maxmemory-samples` keys of every database into a pool that keeps the best
-candidates seen so far, and takes the best of the pool. What the LRU and LFU policies go by is in
-`redislab.engine.uses`.
+Memory usage is the running count from `stats.py`. As in Redis, the choice is approximate: each
+eviction samples `maxmemory-samples` keys per database into a pool of the best candidates so far,
+and evicts the best of the pool. LRU and LFU data is tracked in `redislab.engine.uses`.
 
-Redis compares memory with the limit before every command. Far below the limit that would only cost
-time, so `has_room_for` lets sessions skip it for requests that cannot get there. They reserve
-memory by their size beforehand, and are charged afterward for what that size doesn't cover.
+Redis compares memory with the limit before every command. Far below the limit that only costs time,
+so `has_room_for` lets sessions skip the check for requests that cannot reach it. They reserve
+memory based on their size, and are charged afterward for anything beyond that.
 """
 
 from __future__ import annotations
@@ -24,11 +23,11 @@ if TYPE_CHECKING:
     from redislab.server.node import Node
 
 POOL_SIZE = 16
-_KEYS_LEAST = 16  # Redis looks at its time limit after every 16 keys
+_KEYS_LEAST = 16  # Redis checks its time limit every 16 keys
 
 _BYTES_PER_WORD = 128
 _BYTES_PER_BYTE = 3  # the data, the allocator's rounding, the replication backlog
-SMALL_REPLY_BYTES = 64  # so much of a reply is part of `growth_bound`
+SMALL_REPLY_BYTES = 64  # reply bytes already included in `growth_bound`
 
 # Commands that may add a fixed amount beyond `growth_bound`: a new stream and its first node, a
 # dense HyperLogLog, the digits of a long double, a list node.
@@ -54,7 +53,7 @@ _PREDICTABLE_GROUPS = frozenset({"list", "sorted_set", "stream"})
 
 
 def extra_growth(name: str, db: Keyspace, args: list[bytes]) -> int:
-    """The most memory that a command has just added beyond `growth_bound`."""
+    """Return an upper bound on the memory that a command just added beyond `growth_bound`."""
     if name not in UNBOUNDED:
         return 0
     if name in _FIXED_GROWTH:
@@ -72,16 +71,16 @@ def extra_growth(name: str, db: Keyspace, args: list[bytes]) -> int:
 
 
 def growth_bound(commands: list[list[bytes]]) -> int:
-    """The most memory that these requests add, unless their commands are `UNBOUNDED`."""
+    """Return an upper bound on the memory these requests add, except for `UNBOUNDED` commands."""
     words = sum(map(len, commands))
     return _BYTES_PER_WORD * words + _BYTES_PER_BYTE * sum(map(len, chain.from_iterable(commands)))
 
 
 def keys_per_cycle(tenacity: int) -> float:
-    """How many keys one cycle may evict before clients are served again.
+    """Return how many keys one cycle may evict before clients are served again.
 
-    Redis limits the time, in which it evicts about one key per microsecond. A count keeps a
-    simulation the same on every machine.
+    Redis limits the time instead, and evicts about one key per microsecond. A count keeps
+    simulations deterministic.
     """
     if tenacity >= 100:
         return float("inf")
@@ -89,9 +88,9 @@ def keys_per_cycle(tenacity: int) -> float:
 
 
 class Pool:
-    """The best candidates for eviction seen so far; the higher its score, the sooner a key goes.
+    """The best eviction candidates so far; keys with higher scores are evicted first.
 
-    As in Redis, a key keeps the score that it was sampled with, and may be gone by its turn.
+    As in Redis, a key keeps the score it was sampled with, and may be deleted before it is picked.
     """
 
     def __init__(self) -> None:
@@ -121,10 +120,10 @@ class Pool:
 
 
 class Eviction:
-    """Makes room in one node.
+    """The `maxmemory` enforcement of one node.
 
     Attributes:
-        out_of_memory: whether the last check, before the present command, failed.
+        out_of_memory: Whether the last check before the current command failed.
     """
 
     def __init__(self, node: Node) -> None:
@@ -133,13 +132,13 @@ class Eviction:
         self._pool = Pool()
         self._policy = ""
         self._next_database = 0
-        self._continues = False  # another cycle is scheduled
-        # What `has_room_for` may still hand out, counted from `bytes_out` = 0; None: ask again.
+        self._continues = False
+        # Bytes that `has_room_for` may still reserve, offset by `bytes_out`; None forces a recheck.
         self._allowance: int | None = None
-        self._is_near = False  # to the limit, at the last check
+        self._is_near = False  # as of the last check
 
     def configure(self) -> None:
-        """Follow a change of the limit, the policy or what goes with it."""
+        """Apply a change to `maxmemory`, the policy or the LFU settings."""
         config, engine = self.node.config, self.node.engine
         engine.uses.log_factor = config.lfu_log_factor
         engine.uses.decay_minutes = config.lfu_decay_time
@@ -152,10 +151,10 @@ class Eviction:
             self.node.stats.note_memory(exceeded=False)
 
     def may_evict(self) -> bool:
-        """Whether the data are this node's to choose from.
+        """Return whether this node may evict keys now.
 
-        Those of a replica are its master's, and those of a node that is paused, loads them or runs
-        a slow script stay as they are.
+        A replica leaves eviction to its master. A node that is paused, loading or running a slow
+        script must not change its data.
         """
         node = self.node
         follows = node.role == "replica" and node.config.replica_ignore_maxmemory
@@ -163,19 +162,19 @@ class Eviction:
         return not (follows or busy or node.pauses)
 
     def admits(self, entry: Entry, args: list[bytes]) -> bool:
-        """`make_room` for a request, unless it is known to stay far from the limit."""
+        """Call `make_room` for a request, unless it is known to stay far below the limit."""
         predictable = entry.fact.group in _PREDICTABLE_GROUPS and entry.name not in UNBOUNDED
         if predictable and self.has_room_for(growth_bound([args]) + _FIXED_GROWTH["lmove"]):
             return True
         return self.make_room(sum(map(len, args)))
 
     def make_room(self, request_bytes: int = 0) -> bool:
-        """Evict keys until memory fits; return False if writes have to be refused.
+        """Evict keys until memory fits; return False if writes must be rejected.
 
-        Much to evict is spread over several cycles, and writes are accepted in between.
+        A large eviction is spread over several cycles, and writes are accepted in between.
 
         Args:
-            request_bytes: the size of the request at hand, which Redis has allocated by now.
+            request_bytes: The size of the current request, which Redis has already allocated.
         """
         self._allowance = None
         if not self.may_evict():
@@ -192,15 +191,15 @@ class Eviction:
         return not self.out_of_memory
 
     def start_cycles(self) -> None:
-        """Evict what is too much once the present command is over, without waiting for another."""
+        """Schedule eviction to run after the current command, without waiting for another one."""
         if not self._continues:
             self._continues = True
             self.node.call_later(0, self._continue)
 
     def has_room_for(self, growth: int) -> bool:
-        """Reserve memory for requests that are to run without `make_room`; False if it is short.
+        """Reserve memory for requests that skip `make_room`; return False if there is too little.
 
-        As much as is in use is held back, for hash tables that double and encodings that change.
+        The headroom equals the memory in use, to cover hash table doubling and encoding changes.
         """
         node = self.node
         if self._allowance is None or self._allowance - node.bytes_out < growth:
@@ -216,7 +215,7 @@ class Eviction:
         return True
 
     def charge(self, size: int) -> bool:
-        """Account for memory that was not reserved; False if `has_room_for` must be asked again."""
+        """Account for unreserved memory; return False if `has_room_for` must be called again."""
         if self._allowance is None or self._allowance - self.node.bytes_out < size:
             self._allowance = None
             return False
@@ -224,7 +223,7 @@ class Eviction:
         return True
 
     def recheck(self) -> None:
-        """Look at the memory again before the next request."""
+        """Force a memory check before the next request."""
         self._allowance = None
 
     def _continue(self) -> None:
@@ -236,7 +235,7 @@ class Eviction:
                 node.blocking.serve_ready()
 
     def _cycle(self, excess: int) -> bool:
-        """Evict keys that take this many bytes; return whether it came to that."""
+        """Try to free `excess` bytes by evicting keys; return whether that succeeded."""
         node = self.node
         started = node.clock()
         allowed = keys_per_cycle(node.config.maxmemory_eviction_tenacity)
@@ -254,7 +253,7 @@ class Eviction:
         return excess <= 0
 
     def _evict(self, db: Keyspace, key: bytes) -> int:
-        """Remove a key; return the bytes that this frees."""
+        """Evict a key and return the number of bytes freed."""
         node, before = self.node, db.ledger.total
         started = node.clock()
         db.remove(key)
@@ -273,7 +272,7 @@ class Eviction:
         return any(db.expires if volatile else db.values for db in self.node.engine.databases)
 
     def _random_key(self) -> tuple[Keyspace, bytes] | None:
-        """Any key of the next database that has one."""
+        """Return a random key from the next database that has a candidate."""
         databases, volatile = self.node.engine.databases, self._policy.startswith("volatile")
         for _ in databases:
             self._next_database = (self._next_database + 1) % len(databases)

@@ -1,13 +1,13 @@
-"""How a node ends that cannot go on."""
+"""The exception that makes a node exit."""
 
 from __future__ import annotations
 
 
 class ExitError(Exception):
-    """The node ends, as a process would with `exit`. Its log says why.
+    """Raised to terminate a node, like a process calling `exit`. The log has the reason.
 
     Attributes:
-        code: the exit code: 0 where it was asked to.
+        code: The exit code; 0 for a requested shutdown.
     """
 
     def __init__(self, code: int) -> None:

@@ -1,10 +1,10 @@
-"""The real file system as a node's disk (`environment.py` says what a disk is).
+"""The `Disk` implementation for the real file system (see `environment.py`).
 
-fsync runs in a thread of the loop's executor, as Redis's does in a thread of its own (`bio.c`), and
-is what `redis_fsync` of `config.h` makes of it on each system.
+fsync runs in the event loop's executor, like the background thread of Redis (`bio.c`), and uses the
+same system call per platform as `redis_fsync` in `config.h`.
 """
 
-# The kernel's calls, under the kernel's names.
+# The os functions are used on purpose, because they match the system call names.
 # ruff: noqa: PTH102, PTH105, PTH108, PTH116, PTH120, PTH123, PTH208
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ from typing import Literal, TextIO
 from redislab.server.environment import OpenMode
 from redislab.server.machine import lock_file
 
-# Windows would write \r\n for \n otherwise.
+# Without this flag, Windows translates \n to \r\n.
 _BINARY: int = getattr(os, "O_BINARY", 0)
 FLAGS: dict[OpenMode, int] = {
     "read": os.O_RDONLY | _BINARY,
@@ -31,15 +31,15 @@ FLAGS: dict[OpenMode, int] = {
 }
 _IN_PLACE = os.O_WRONLY | os.O_CREAT | _BINARY
 _MODE = 0o644
-# Windows cannot, and keeps the names of its files in a journal of its own.
+# Windows cannot open directories; it journals directory entries itself.
 _CAN_OPEN_DIRECTORIES = os.name != "nt"
 
 
 def file_system(prepare: Callable[[], object] | None = None) -> FileSystem:
-    """The files of this machine, as this system needs them to be treated.
+    """Return the file system implementation for this platform.
 
     Args:
-        prepare: called before anything is written: makes the node's directory.
+        prepare: Called before the first write, to create the node's directory.
     """
     if os.name == "nt":
         from redislab.server.heldfiles import HoldingFileSystem
@@ -49,12 +49,12 @@ def file_system(prepare: Callable[[], object] | None = None) -> FileSystem:
 
 
 def open_file(path: str, mode: OpenMode) -> int:
-    """A descriptor of a file."""
+    """Open a file and return its descriptor."""
     return os.open(path, FLAGS[mode], _MODE)
 
 
 def open_text(path: str | Path, mode: Literal["a", "w"]) -> TextIO:
-    """Open a log or the like. A new one can be written by its owner alone, whatever the umask."""
+    """Open a text file such as a log. A new file is writable only by its owner, for any umask."""
     return open(path, mode, encoding="utf-8", errors="backslashreplace", opener=_make)
 
 
@@ -63,10 +63,10 @@ def _make(path: str, flags: int) -> int:
 
 
 class FileSystem:
-    """The files of this machine.
+    """The local file system.
 
     Args:
-        prepare: called before anything is written: makes the node's directory.
+        prepare: Called before the first write, to create the node's directory.
     """
 
     def __init__(self, prepare: Callable[[], object] | None = None) -> None:
@@ -74,7 +74,7 @@ class FileSystem:
         self._is_detached = False
 
     def detach(self) -> None:
-        """The process that it belongs to is dead: whatever is left of its code writes nothing."""
+        """Fail all further I/O, so that leftover code of a dead node cannot write."""
         self._is_detached = True
 
     def open(self, path: str, mode: OpenMode) -> File:
@@ -86,27 +86,27 @@ class FileSystem:
         return self._open(path, mode)
 
     def rename(self, source: str, target: str) -> None:
-        """Give a file another name, in place of the file that has it."""
+        """Rename a file, replacing any existing target."""
         self._about_to_write()
         os.replace(source, target)
 
     def unlink(self, path: str) -> None:
-        """Take a file's name away."""
+        """Remove a file's directory entry."""
         self._about_to_write()
         os.unlink(path)
 
     def mkdir(self, path: str) -> None:
-        """Make a directory; raises FileExistsError if there is one."""
+        """Create a directory; raise FileExistsError if it exists."""
         self._about_to_write()
         os.mkdir(path, 0o755)
 
     def listdir(self, path: str) -> list[str]:
-        """The names in a directory, sorted."""
+        """Return the sorted names in a directory."""
         self._about_to_write()
         return sorted(os.listdir(path))
 
     def size(self, path: str) -> int | None:
-        """How many bytes a file has; None if there is no such file."""
+        """Return a file's size in bytes, or None if it does not exist."""
         self.check()
         try:
             found = os.stat(path)
@@ -115,18 +115,18 @@ class FileSystem:
         return found.st_size if stat.S_ISREG(found.st_mode) else None
 
     async def sync_directory(self, path: str) -> None:
-        """Wait until the names in a directory are on the medium."""
+        """Fsync a directory."""
         self._about_to_write()
         if _CAN_OPEN_DIRECTORIES:
             await _sync(os.open(path, os.O_RDONLY))
 
     def read(self, path: str) -> bytes:
-        """The bytes of a file."""
+        """Return the content of a file."""
         self.check()
         return Path(path).read_bytes()
 
     def overwrite(self, path: str, data: bytes) -> None:
-        """Put a file in the place of what has its name, in one step, and wait for the medium."""
+        """Replace a file atomically, blocking until the new content is durable."""
         self._about_to_write()
         fresh = f"{path}.rewrite"
         try:
@@ -143,12 +143,12 @@ class FileSystem:
             _sync_and_close(os.open(os.path.dirname(path), os.O_RDONLY))
 
     def claim(self, path: str) -> FileClaim:
-        """Have a file for oneself; raises BlockingIOError if another program has it."""
+        """Lock a file exclusively; raise BlockingIOError if another process holds the lock."""
         self._about_to_write()
         return FileClaim(path, self)
 
     def check(self) -> None:
-        """Raises OSError for code of a process that is dead."""
+        """Raise OSError if the file system was detached."""
         if self._is_detached:
             raise OSError(errno.EBADF, os.strerror(errno.EBADF))
 
@@ -163,7 +163,7 @@ class FileSystem:
 
 
 class File:
-    """An open file of this machine."""
+    """An open file on the local file system."""
 
     def __init__(self, descriptor: int, disk: FileSystem) -> None:
         self._descriptor = descriptor
@@ -171,32 +171,32 @@ class File:
 
     @property
     def is_open(self) -> bool:
-        """Whether it was not closed yet."""
+        """Whether the file is still open."""
         return self._descriptor >= 0
 
     def read(self, size: int) -> bytes:
-        """At most `size` bytes from where the last read ended; b"" at the end."""
+        """Read up to `size` bytes from the current position; return b"" at end of file."""
         return os.read(self._own(), size)
 
     def write(self, data: bytes | bytearray | memoryview) -> int:
-        """Write at the end; returns how many bytes were taken."""
+        """Append data and return the number of bytes written."""
         return os.write(self._own(), data)
 
     def truncate(self, size: int) -> None:
-        """Cut it down to `size` bytes."""
+        """Truncate the file to `size` bytes."""
         os.ftruncate(self._own(), size)
 
     def size(self) -> int:
-        """How many bytes it has."""
+        """Return the file size in bytes."""
         return os.fstat(self._own()).st_size
 
     async def sync(self) -> None:
-        """Wait until what was written is on the medium."""
-        # A descriptor of its own: this one may be closed, and its number used again, meanwhile.
+        """Wait until the written data is on disk (fsync)."""
+        # Sync a duplicate: the original may be closed, and its number reused, in the meantime.
         await _sync(os.dup(self._own()))
 
     def close(self) -> None:
-        """Close it. May be called again."""
+        """Close the file. Idempotent."""
         if self._descriptor >= 0:
             descriptor, self._descriptor = self._descriptor, -1
             os.close(descriptor)
@@ -212,10 +212,10 @@ class File:
 
 
 class FileClaim:
-    """A locked file of this machine, which is written in its place.
+    """A locked local file that is rewritten in place.
 
-    A new file under the same name would be free for others. One that is longer than its new text
-    is filled up with line ends before it is cut: so it can be read whenever its program is killed.
+    Replacing it with a new file would lose the lock. Shorter content is padded with newlines before
+    the file is truncated, so the file stays parsable if the process is killed at any point.
     """
 
     def __init__(self, path: str, disk: FileSystem) -> None:
@@ -229,7 +229,7 @@ class FileClaim:
             raise
 
     def rewrite(self, data: bytes, *, sync: bool) -> None:
-        """Write the whole file anew."""
+        """Replace the file's content."""
         self._disk.check()
         descriptor = os.open(self._path, _IN_PLACE, _MODE)
         try:
@@ -244,7 +244,7 @@ class FileClaim:
             os.close(descriptor)
 
     def close(self) -> None:
-        """Let others have it. May be called again."""
+        """Release the lock. Idempotent."""
         if self._lock >= 0:
             descriptor, self._lock = self._lock, -1
             os.close(descriptor)
@@ -264,7 +264,7 @@ def _sync_and_close(descriptor: int) -> None:
         if sys.platform == "darwin":
             import fcntl
 
-            # fsync leaves it in the drive's own cache there.
+            # On macOS, fsync leaves the data in the drive's cache.
             fcntl.fcntl(descriptor, fcntl.F_FULLFSYNC)
         elif hasattr(os, "fdatasync") and not stat.S_ISDIR(os.fstat(descriptor).st_mode):
             os.fdatasync(descriptor)

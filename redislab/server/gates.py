@@ -1,8 +1,8 @@
-"""The gates of a node: may this client run this command now?
+"""The checks that decide whether a client may run a command now.
 
-Each gate is one question of `processCommand` (`src/server.c` of Redis 7.0), in its order. `check`
-raises the error of the first gate that is closed. `node_is_plain` says that none of the questions
-which depend on the node alone needs asking.
+They follow `processCommand` (`src/server.c` of Redis 7.0) in the same order. `check` raises the
+error of the first check that fails. `allows_fast_path` reports whether all checks that depend only
+on node state can be skipped.
 """
 
 from __future__ import annotations
@@ -38,8 +38,8 @@ _ALLOWED_IN_SUBSCRIPTION = frozenset(
         "reset",
     }
 )
-# They write nothing themselves, but what they do may have to be told to replicas; a pause of writes
-# holds them back.
+# These commands are not flagged as writes but may be propagated to replicas, so CLIENT PAUSE WRITE
+# delays them.
 MAY_REPLICATE = frozenset({"eval", "evalsha", "fcall", "pfcount", "publish", "spublish"})
 _PROTECTED_COMMANDS = frozenset({"debug", "module|load", "module|loadex", "module|unload"})
 _ALLOWING = frozenset({"loading", "stale"})
@@ -47,10 +47,10 @@ ALLOWED_WITHOUT_MEMORY = frozenset({"exec", "discard", "quit", "reset"})
 
 
 def check(client: Client, entry: Entry, args: list[bytes]) -> None:
-    """Raise the error of the first gate that is closed to this command.
+    """Run all checks for a command and raise the error of the first that fails.
 
     Raises:
-        CommandError: why the command may not run.
+        CommandError: The command may not run.
     """
     node = client.node
     if entry.name in _PROTECTED_COMMANDS:
@@ -65,7 +65,7 @@ def check(client: Client, entry: Entry, args: list[bytes]) -> None:
         node.router.check(client, entry, args)
     fits = not node.config.maxmemory or node.eviction.admits(entry, args)
     if node.tracking.pending:
-        node.tracking.tell_pending(client)  # of what was evicted, before the reply
+        node.tracking.tell_pending(client)  # invalidate evicted keys before the reply
     if not fits:
         refused = effective_flags(client, entry, args) & {"denyoom"}
         if refused or (client.multi is not None and entry.name not in ALLOWED_WITHOUT_MEMORY):
@@ -90,7 +90,7 @@ def check(client: Client, entry: Entry, args: list[bytes]) -> None:
 
 
 def check_permissions(client: Client, entry: Entry, args: list[bytes]) -> None:
-    """Raise NOPERM, and note it in the ACL log, where the client's user may not do this."""
+    """Raise NOPERM and add an ACL log entry if the client's user may not run the request."""
     reason, position = client.user.check(entry.fact, args)
     if reason == ALLOWED:
         refusal = sort_refusal(client.user, entry.fact, args)
@@ -109,11 +109,10 @@ def check_permissions(client: Client, entry: Entry, args: list[bytes]) -> None:
 
 
 def effective_flags(client: Client, entry: Entry, args: list[bytes]) -> frozenset[str]:
-    """A request's flags, with "may_replicate" among them.
+    """Return the flags that apply to a request, including "may_replicate".
 
-    Those of EXEC are the ones of what was queued as well, of those that allow something only the
-    ones that all have. Those of EVAL and FCALL are the ones that the script or function has
-    declared.
+    EXEC also gets the flags of its queued commands, but keeps "loading" and "stale" only if all of
+    them have that flag. EVAL and FCALL get the flags that the script or function declares.
     """
     if entry.name == "exec" and client.multi is not None:
         queued = [effective_flags(client, each, words) for each, words in client.multi]
@@ -126,7 +125,7 @@ def effective_flags(client: Client, entry: Entry, args: list[bytes]) -> frozense
 
 
 def is_postponed(client: Client, entry: Entry, args: list[bytes]) -> bool:
-    """Whether CLIENT PAUSE holds this command back."""
+    """Return whether CLIENT PAUSE delays this command."""
     if client.is_replica:
         return False
     mode = client.node.pause_mode()
@@ -136,12 +135,12 @@ def is_postponed(client: Client, entry: Entry, args: list[bytes]) -> bool:
 
 
 def write_gates_are_open(node: Node) -> bool:
-    """Whether nothing in the state of the node keeps its clients from writing."""
+    """Return whether the node's replication state allows client writes."""
     return not node.replication.refuses_writes
 
 
 def node_is_plain(node: Node) -> bool:
-    """Whether no gate that depends on the node alone can be closed, `maxmemory` aside."""
+    """Return whether no check on node state can fail, apart from `maxmemory`."""
     return not (
         node.monitors
         or node.pauses

@@ -1,11 +1,11 @@
-"""The file system of Windows, made to do what a node expects of one.
+"""A file system for Windows that emulates renaming and unlinking open files.
 
-A node renames files that it writes, and removes files that it reads, as any program does on Unix.
-Windows refuses both while a file is open. So what a node has open is known here: a file that is
-renamed is closed for that moment, and one that is removed goes on as a nameless copy.
+Like any Unix program, a node renames files that it is writing and removes files that it is reading.
+Windows refuses both while the file is open. So open files are tracked here: a renamed file is
+closed and reopened, and a removed file is replaced by an anonymous copy.
 """
 
-# The kernel's calls, under the kernel's names.
+# The os functions are used on purpose, because they match the system call names.
 # ruff: noqa: PTH100, PTH105, PTH108, PTH123
 
 from __future__ import annotations
@@ -21,10 +21,10 @@ from redislab.server.files import FLAGS, File, FileSystem, open_file
 
 
 class HeldFile(File):
-    """An open file whose name may change, or go.
+    """An open file that can be renamed or unlinked.
 
     Attributes:
-        path: its name; empty once it has none.
+        path: The absolute path; empty once the file is unlinked.
     """
 
     def __init__(self, descriptor: int, path: str, mode: OpenMode, disk: FileSystem) -> None:
@@ -34,22 +34,22 @@ class HeldFile(File):
         self._at = 0
 
     async def sync(self) -> None:
-        """Wait until what was written is on the medium; here, so that nobody else has it open."""
+        """Fsync on the calling thread, so that no duplicate descriptor keeps the file open."""
         os.fsync(self._own())
 
     def let_go(self) -> None:
-        """Close it, to take it up again."""
+        """Close the file and remember its position for `reopen`."""
         self._at = os.lseek(self._descriptor, 0, os.SEEK_CUR)
         self.close()
 
     def take_up(self, path: str) -> None:
-        """Go on where it was let go, under a new name."""
+        """Reopen the file under a new path, at the saved position."""
         self.path = os.path.abspath(path)
         self._descriptor = os.open(path, self._flags)
         os.lseek(self._descriptor, self._at, os.SEEK_SET)
 
     def lose_name(self) -> None:
-        """Go on with a copy that nobody else can open, and that goes when it is closed."""
+        """Continue with a private copy that is deleted when it is closed."""
         self.let_go()
         with open(self.path, "rb") as source, tempfile.TemporaryFile() as copy:
             shutil.copyfileobj(source, copy)
@@ -60,7 +60,7 @@ class HeldFile(File):
 
 
 class HoldingFileSystem(FileSystem):
-    """The files of a machine that holds on to what is open."""
+    """A local file system for platforms that cannot rename or unlink open files."""
 
     def __init__(self, prepare: Callable[[], object] | None = None) -> None:
         super().__init__(prepare)
@@ -72,7 +72,7 @@ class HoldingFileSystem(FileSystem):
         return file
 
     def rename(self, source: str, target: str) -> None:
-        """Give a file another name, in place of the file that has it."""
+        """Rename a file, replacing any existing target."""
         self._about_to_write()
         self._free(target)
         held = self._open_at(source)
@@ -87,13 +87,13 @@ class HoldingFileSystem(FileSystem):
                 file.take_up(now)
 
     def unlink(self, path: str) -> None:
-        """Take a file's name away."""
+        """Remove a file's directory entry."""
         self._about_to_write()
         self._free(path)
         os.unlink(path)
 
     def detach(self) -> None:
-        """Close everything, so that others can remove it."""
+        """Close all open files, so that others can remove them."""
         super().detach()
         for file in list(self._files):
             file.close()

@@ -1,7 +1,7 @@
-"""The answer of every `<COMMAND> HELP`: the forms of a command, a line of explanation under each.
+"""The reply format of every `<COMMAND> HELP`: each syntax line followed by its explanation.
 
-Redis sends the lines as simple strings and ends with HELP itself (`addReplyHelp` in
-`src/networking.c` of Redis 7.0). The explanations are ours.
+Redis sends the lines as simple strings and lists HELP itself last (`addReplyHelp` in
+`src/networking.c` of Redis 7.0). The explanations are redislab's own.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from redislab.wire.resp import array, simple
 
 
 def help_reply(name: str, forms: Sequence[tuple[str, str]]) -> bytes:
-    """The reply for a command and its forms, each with its explanation; HELP is added."""
+    """Build a HELP reply from (syntax, explanation) pairs; an entry for HELP is appended."""
     lines = [f"{name} <subcommand> [<arg> [value] [opt] ...]. Subcommands are:"]
     for form, explanation in (*forms, ("HELP", "Print this help.")):
         lines += [form, *(f"    {line}" for line in explanation.split("\n"))]
@@ -21,7 +21,7 @@ def help_reply(name: str, forms: Sequence[tuple[str, str]]) -> bytes:
 
 
 def unknown_form(args: Sequence[bytes]) -> CommandError:
-    """The error for a subcommand in a form it does not have."""
+    """Return the error for an unknown subcommand or a wrong number of arguments."""
     subcommand, name = shown(args[1][:128]), shown(args[0].upper())
     return CommandError(
         f"ERR unknown subcommand or wrong number of arguments for '{subcommand}'. Try {name} HELP."

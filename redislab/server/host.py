@@ -1,7 +1,7 @@
-"""What parts that are built on a node need of it, whichever they are.
+"""Protocols between a node and the components built on it: Sentinel and Cluster.
 
-A Sentinel and a member of a cluster decide without knowing a node. Each is handed one as a protocol
-of its own, which begins with `Host`. The other way round, a node knows a cluster as a `Router`.
+The Sentinel and Cluster logic does not depend on `Node`. Each sees its node through its own
+protocol, which extends `Host`. In the other direction, a node sees the cluster as a `Router`.
 """
 
 from __future__ import annotations
@@ -20,47 +20,47 @@ if TYPE_CHECKING:
 
 
 class Host(Protocol):
-    """A node that others run on."""
+    """The node services that Sentinel and Cluster both need."""
 
     @property
     def loop(self) -> asyncio.AbstractEventLoop:
-        """The loop that it runs on."""
+        """The node's event loop."""
         ...
 
     @property
     def random(self) -> Random:
-        """Its own random source."""
+        """The node's random source."""
         ...
 
     @property
     def log(self) -> Log:
-        """Its log."""
+        """The node's log."""
         ...
 
     def now_ms(self) -> int:
-        """Milliseconds since the epoch, on its clock."""
+        """Return the node's Unix time in milliseconds."""
         ...
 
     def call_later(self, seconds: float, call: Callable[[], None]) -> asyncio.TimerHandle:
-        """`loop.call_later`, cancelled when the node ends."""
+        """Schedule a callback like `loop.call_later`, canceled when the node stops."""
         ...
 
 
 class Router(Protocol):
-    """Says which requests belong to other nodes."""
+    """The cluster's routing check, which redirects requests that belong to other nodes."""
 
     def check(self, client: Client, entry: Entry, args: list[bytes]) -> None:
-        """Raises CommandError, with the words that send the client there."""
+        """Raise CommandError with a redirect if another node must serve the request."""
         ...
 
     def check_call(self, running: Running, entry: Entry, args: list[bytes]) -> None:
-        """The same for a command that a script calls."""
+        """Like `check`, for a command called from a script."""
         ...
 
     def note_refused(self, client: Client, entry: Entry | None) -> None:
-        """A request was not run, be it before `check` or after; None is an unknown command."""
+        """Handle a request rejected before or after `check`; `entry` is None if it is unknown."""
         ...
 
     def reads_replicas(self, client: Client) -> bool:
-        """Whether a client has said READONLY."""
+        """Return whether the client has sent READONLY."""
         ...

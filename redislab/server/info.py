@@ -1,8 +1,8 @@
-"""INFO: what a node tells about itself, in the sections and fields of Redis 7.0 (`src/server.c`).
+"""The INFO command, with the sections and fields of Redis 7.0 (`src/server.c`).
 
-Every field of Redis is there, in its order. What is counted or measured is so; fields about parts
-a node does not have (a fork, jemalloc, modules) say what Redis says when nothing of the kind
-happened. Memory is the running count of `stats.py`.
+Every Redis field is present, in the same order. Counters and measurements are real. Fields for
+features that a node lacks (fork, jemalloc, modules) have the values that Redis reports when the
+feature is unused. Memory usage is the running count from `stats.py`.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from redislab.server.node import Node
 
 Fields = list[tuple[str, object]]
-# A title, and what makes the fields, by the name that is asked for.
+# Section name -> (title, function that returns the fields).
 Sections = dict[str, tuple[str, Callable[["Node"], Fields]]]
 
 DEFAULT = (
@@ -48,13 +48,13 @@ def info(c: Client, args: list[bytes]) -> Reply:
 
 
 def report(node: Node, wanted: Sequence[str] = (), sections: Sections | None = None) -> str:
-    """The text of INFO.
+    """Return the text of INFO.
 
     Args:
-        node: the node to tell of.
-        wanted: names of sections, `default`, `all` or `everything`; unknown ones are passed over.
-        sections: all that there are, by name, and all are told by default; None stands for those
-            of a server.
+        node: The node to report on.
+        wanted: Section names, `default`, `all` or `everything`; unknown names are ignored.
+        sections: The available sections by name, all of them reported by default. None selects the
+            sections of a regular server.
     """
     names = list(wanted) or ["default"]
     everything = "all" in names or "everything" in names
@@ -77,7 +77,7 @@ def _show(value: object) -> str:
 
 
 def human(size: float) -> str:
-    """A number of bytes with a unit, as Redis writes it: 1.04M."""
+    """Format a byte count with a unit, as Redis does: 1.04M."""
     if size < 1024:
         return f"{int(size)}B"
     unit = ""
@@ -126,7 +126,7 @@ def _server(node: Node) -> Fields:
 
 
 def _leaving(node: Node) -> Fields:
-    """How long the node still waits for its replicas before it ends, if it does."""
+    """Return the time left to wait for replicas, if a shutdown is in progress."""
     left = node.leaving.milliseconds_left
     return [] if left is None else [("shutdown_in_milliseconds", left)]
 
@@ -340,7 +340,7 @@ def _latencystats(node: Node) -> Fields:
 
 
 def percentile(durations: Sequence[tuple[int, int]], percent: float) -> int:
-    """The duration, of pairs of duration and count, that so many percent did not exceed."""
+    """Return a percentile of a histogram of (duration, count) pairs."""
     wanted = sum(count for _, count in durations) * percent / 100
     seen = 0
     for duration, count in durations:

@@ -1,8 +1,8 @@
-"""LATENCY: spikes over time, and durations by command (`src/latency.c` of Redis 7.0).
+"""The LATENCY command: spike history and per-command histograms (`src/latency.c` of Redis 7.0).
 
-A spike is an event that took at least `latency-monitor-threshold` milliseconds; for each kind of
-event the worst of each second is kept, 160 of them. Histograms come from what sessions measure at
-every command.
+A spike is an event that took at least `latency-monitor-threshold` milliseconds. Each event type
+keeps its last 160 samples, the worst spike of each second. Histograms come from the durations that
+sessions measure for every command.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ _DISABLED = (
 
 
 class LatencyMonitor:
-    """The spikes of one node: by event, (second since the epoch, milliseconds)."""
+    """The latency spikes of one node, as (Unix second, milliseconds) samples per event."""
 
     def __init__(self, node: Node) -> None:
         self.node = node
@@ -44,7 +44,7 @@ class LatencyMonitor:
         self.worst: dict[str, int] = {}
 
     def add(self, event: str, seconds: float) -> None:
-        """Note an event, if it took long enough to be a spike."""
+        """Record an event if it took long enough to be a spike."""
         threshold = self.node.config.latency_monitor_threshold
         milliseconds = int(seconds * 1000)
         if not threshold or milliseconds < threshold:
@@ -58,7 +58,7 @@ class LatencyMonitor:
         self.worst[event] = max(self.worst.get(event, 0), milliseconds)
 
     def reset(self, event: str) -> bool:
-        """Forget an event; tell whether it was known."""
+        """Clear an event's samples; return whether it had any."""
         self.worst.pop(event, None)
         return self.events.pop(event, None) is not None
 
@@ -97,7 +97,7 @@ def latency_reset(c: Client, args: list[bytes]) -> Reply:
 
 @command("latency|graph")
 def latency_graph(c: Client, args: list[bytes]) -> Reply:
-    """LATENCY GRAPH event: a bar of characters for each spike, the oldest first."""
+    """LATENCY GRAPH event: one ASCII bar per spike, oldest first."""
     event = _text(args[2])
     spikes = c.node.latency.events.get(event)
     if spikes is None:
@@ -117,7 +117,7 @@ def latency_graph(c: Client, args: list[bytes]) -> Reply:
 
 @command("latency|doctor")
 def latency_doctor(c: Client, args: list[bytes]) -> Reply:
-    """LATENCY DOCTOR: a sentence on each event."""
+    """LATENCY DOCTOR: a one-line summary of each event."""
     monitor = c.node.latency
     if not c.node.config.latency_monitor_threshold and not monitor.events:
         return verbatim(_DISABLED.encode(), c.resp)
@@ -136,7 +136,7 @@ def latency_doctor(c: Client, args: list[bytes]) -> Reply:
 
 @command("latency|histogram")
 def latency_histogram(c: Client, args: list[bytes]) -> Reply:
-    """LATENCY HISTOGRAM [command ...]: counts up to each power of two microseconds."""
+    """LATENCY HISTOGRAM [command ...]: cumulative counts in power-of-two microsecond buckets."""
     if len(args) == 2:
         chosen = c.node.entries
     else:
@@ -165,7 +165,7 @@ def latency_histogram(c: Client, args: list[bytes]) -> Reply:
 
 
 def _cumulate(durations: list[tuple[int, int]]) -> list[tuple[int, int]]:
-    """Pairs of a power of two in microseconds and the calls that took no longer."""
+    """Return cumulative (upper bound in microseconds, calls) pairs; bounds are powers of two."""
     total = sum(calls for _, calls in durations)
     pairs: list[tuple[int, int]] = []
     bound, seen, at = 1, 0, 0

@@ -1,6 +1,6 @@
-"""Where a node listens: TCP addresses, with and without TLS, and a Unix socket.
+"""A node's listening sockets: TCP with and without TLS, and a Unix socket.
 
-Follows `listenToPort` of `src/server.c` of Redis 7.0.
+Follows `listenToPort` in `src/server.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from redislab.server.session import Session
     from redislab.server.tls import Contexts
 
-# Not available on this machine: passed over for any address, as Redis does.
+# Protocol not available on this machine: ignored for any address, as in Redis.
 _UNSUPPORTED = {errno.ENOPROTOOPT, errno.EPROTONOSUPPORT, errno.EAFNOSUPPORT, errno.EPFNOSUPPORT}
 
 
@@ -30,7 +30,7 @@ _BAD_ADDRESS = "bind", "Failed to bind to specified addresses."
 
 
 class Where(NamedTuple):
-    """What a node listens on."""
+    """The ports, addresses and TLS contexts that a node listens with."""
 
     port: int
     tls_port: int
@@ -42,7 +42,7 @@ class Listeners:
     """The listening sockets of one node.
 
     Attributes:
-        moving: the change of port or addresses that goes on; its result is that of `_move`.
+        rebinding: The task that applies a change of port or addresses, if one is running.
     """
 
     def __init__(self, node: Node, session: Callable[[], Session]) -> None:
@@ -61,16 +61,16 @@ class Listeners:
         return Where(config.port, config.tls_port, config.bind, self.node.tls.contexts)
 
     def _follow(self) -> None:
-        """CONFIG SET port, bind or tls-...: listen there instead. Connections stay."""
+        """Rebind after CONFIG SET port, bind or tls-*. Existing connections stay open."""
         is_news = self._where != self._wanted
         if is_news and self.moving is None and not self.node.stopping:
             self.moving = self.node.loop.create_task(self._move())
 
     async def _move(self) -> tuple[str, str] | None:
-        """Listen where the configuration says now; where that fails, where it was before.
+        """Listen on the newly configured addresses; on failure, restore the previous ones.
 
         Returns:
-            The directive at fault and what Redis says of it, or None.
+            The failing directive and Redis's error message, or None on success.
         """
         config = self.node.config
         wrong = None
@@ -99,7 +99,7 @@ class Listeners:
         """Listen on the configured addresses.
 
         Raises:
-            OSError: an address cannot be had; the message is what Redis logs last.
+            OSError: An address cannot be bound; the message is the last line that Redis logs.
         """
         config, where = self.node.config, self._wanted
         if config.port:
@@ -129,7 +129,7 @@ class Listeners:
             self._give_up(port, kind, None)
 
     async def _open_unix(self, path: str) -> None:
-        if os.path.exists(path):  # noqa: ASYNC240, PTH110 - once, before anybody is served
+        if os.path.exists(path):  # noqa: ASYNC240, PTH110 - runs once, at startup
             os.unlink(path)  # noqa: PTH108
         try:
             server = await create_unix_server(self.node.loop, self.session, path)
@@ -142,10 +142,10 @@ class Listeners:
                 os.chmod(path, self.node.config.unixsocketperm)  # noqa: PTH101
 
     def _refused(self, host: str, port: int, kind: str, required: bool, failure: OSError) -> None:
-        """Pass over an address that may be missing, give up for one that may not."""
+        """Skip an optional or unsupported address; fail for any other."""
         shown = {"0.0.0.0": "*", "::": "::*"}.get(host, host)
         code = failure.errno or 0
-        if code < 0:  # of looking the name up
+        if code < 0:  # a name resolution error
             reason = failure.strerror or str(failure)
         else:
             reason = f"{'socket' if code in _UNSUPPORTED else 'bind'}: {os.strerror(code)}"
@@ -166,13 +166,13 @@ class Listeners:
         raise OSError(number, message) from failure
 
     def close(self) -> None:
-        """Listen no more; connections stay."""
+        """Stop listening. Existing connections stay open."""
         for server in self.servers:
             server.close()
         self.servers.clear()
 
     def describe(self, client: Client, transport: asyncio.Transport) -> None:
-        """Note where a client comes from and where it came to."""
+        """Record a client's peer address, local address and connection type."""
         peer = transport.get_extra_info("peername")
         here = transport.get_extra_info("sockname")
         client.over_tls = transport.get_extra_info("ssl_object") is not None

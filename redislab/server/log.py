@@ -1,9 +1,9 @@
-"""Log lines as Redis writes them (`serverLogRaw` in `src/server.c` of Redis 7.0).
+"""Logging in the format of Redis (`serverLogRaw` in `src/server.c` of Redis 7.0).
 
     4711:M 23 Nov 2026 09:00:00.123 * Ready to accept connections
 
-Process id, role (M master, S replica, C before the server runs, X Sentinel), time, a sign for the
-level, and the message.
+The fields are process ID, role (M master, S replica, C child or before startup, X Sentinel), time,
+level mark and message.
 """
 
 from __future__ import annotations
@@ -25,8 +25,8 @@ class Log:
     """The log of one node.
 
     Attributes:
-        level: lines below it are dropped.
-        role: the letter after the process id.
+        level: The minimum level; lower messages are dropped.
+        role: The letter after the process ID.
     """
 
     def __init__(self, environment: Environment, level: int = NOTICE) -> None:
@@ -35,7 +35,7 @@ class Log:
         self.role = "M"
 
     def __call__(self, level: int, message: str) -> None:
-        """Write one line, if the level asks for it."""
+        """Log a message if its level is enabled."""
         if level >= self.level:
             self.environment.log(
                 f"{self.environment.process_id}:{self.role} {self._time()} "
@@ -44,25 +44,25 @@ class Log:
 
     @property
     def child(self) -> Log:
-        """The log of what Redis does in a process of its own: saving."""
+        """A log with role C, for work that Redis does in a forked child, such as saving."""
         log = Log(self.environment, self.level)
         log.role = "C"
         return log
 
     def debug(self, message: str) -> None:
-        """Write a line for whoever looks for a bug."""
+        """Log a message at debug level."""
         self(DEBUG, message)
 
     def verbose(self, message: str) -> None:
-        """Write a line that is seldom wanted."""
+        """Log a message at verbose level."""
         self(VERBOSE, message)
 
     def notice(self, message: str) -> None:
-        """Write a line of the usual course of things."""
+        """Log a message at notice level."""
         self(NOTICE, message)
 
     def warning(self, message: str) -> None:
-        """Write a line that somebody should read."""
+        """Log a message at warning level."""
         self(WARNING, message)
 
     def _time(self) -> str:

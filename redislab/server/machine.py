@@ -1,7 +1,7 @@
-"""What a process asks of its machine, on every system that Python runs on.
+"""Portable wrappers for operating system calls: resource usage, limits, locks and signals.
 
-The calls that only some systems have stand here, each beside what does the same where it is
-missing: Windows has no `resource`, no `/proc`, few signals, and an asyncio that listens to none.
+Each platform-specific call sits next to its fallback. Windows has no `resource`, no `/proc`, few
+signals, and no signal handlers in asyncio.
 """
 
 from __future__ import annotations
@@ -27,23 +27,23 @@ try:
 except ImportError:
     resource = None
 
-# `select` takes so many sockets on Windows, and a loop on it ends with the first one above that.
+# The socket limit of `select` on Windows; exceeding it crashes the event loop.
 _SELECT_MAX = 512
-_OTHER_FILES = 32  # what a server has open besides its clients
-# Nobody can send SIGTERM on Windows without ending the process at once; this can be sent.
+_OTHER_FILES = 32  # descriptors that a server needs besides its clients
+# On Windows, SIGTERM kills a process immediately, but SIGBREAK can be handled.
 _BREAK = "SIGBREAK"
 _BEHIND_ANY_END = 1 << 30
 _PAGE_BYTES: int = 4096 if resource is None else resource.getpagesize()
 
 
 def describe() -> tuple[str, int]:
-    """The operating system as INFO shows it, and the bytes of memory; 0 where nobody tells."""
+    """Return the OS description for INFO and the total memory in bytes (0 if unknown)."""
     system = platform.uname()
     return f"{system.system} {system.release} {system.machine}", _memory()
 
 
 def cpu_time() -> tuple[float, float]:
-    """Seconds of processor time this process has used: (system, user)."""
+    """Return the (system, user) CPU seconds used by this process."""
     if resource is not None:
         usage = resource.getrusage(resource.RUSAGE_SELF)
         return usage.ru_stime, usage.ru_utime
@@ -52,7 +52,7 @@ def cpu_time() -> tuple[float, float]:
 
 
 def rss() -> int:
-    """Bytes of memory of this process that are resident; the peak where only that is told, or 0."""
+    """Return the resident set size in bytes, falling back to the peak and then to 0."""
     try:
         with open("/proc/self/statm", "rb") as file:  # noqa: PTH123 - read ten times a second
             return int(file.read().split()[1]) * _PAGE_BYTES
@@ -67,7 +67,7 @@ def rss() -> int:
 
 
 def open_files_max() -> int:
-    """How many files and sockets this process may have open; 0 for any number."""
+    """Return this process's limit on open files and sockets; 0 means unlimited."""
     if resource is None:
         return _SELECT_MAX
     soft: int = resource.getrlimit(resource.RLIMIT_NOFILE)[0]
@@ -75,14 +75,14 @@ def open_files_max() -> int:
 
 
 def make_room(clients: int, log: Log) -> int:
-    """Let this process have a file open for each client (`adjustOpenFilesLimit` of `server.c`).
+    """Raise the open files limit to fit all clients (`adjustOpenFilesLimit` in `server.c`).
 
     Args:
-        clients: the `maxclients` that is wished.
-        log: that tells of it.
+        clients: The requested `maxclients`.
+        log: The log that reports the outcome.
 
     Returns:
-        How many clients there is room for.
+        The number of clients that fit within the limit.
     """
     before, wanted = open_files_max(), clients + _OTHER_FILES
     if not before or before >= wanted:
@@ -108,9 +108,9 @@ def make_room(clients: int, log: Log) -> int:
 
 
 def lock_file(descriptor: int) -> None:
-    """Lock an open file until it is closed; raises BlockingIOError if it is locked already.
+    """Lock an open file until it is closed; raise BlockingIOError if it is already locked.
 
-    The lock is that of flock(2), which real Redis takes as well.
+    Uses flock(2), as real Redis does.
     """
     try:
         import fcntl
@@ -121,7 +121,7 @@ def lock_file(descriptor: int) -> None:
 
 
 def _lock_on_windows(descriptor: int) -> None:
-    """Lock one byte far behind the end: what is locked there cannot be read by others."""
+    """Lock one byte far past the end of the file, because others cannot read locked bytes."""
     import msvcrt
 
     calls: Any = msvcrt
@@ -134,18 +134,18 @@ def _lock_on_windows(descriptor: int) -> None:
 
 
 def ignore_signals(*names: str) -> None:
-    """Let signals end nothing, as far as this system has them."""
+    """Ignore the named signals, skipping any that this platform lacks."""
     for name in names:
         if hasattr(signal, name):
             signal.signal(getattr(signal, name), signal.SIG_IGN)
 
 
 def on_signals(loop: asyncio.AbstractEventLoop, calls: Mapping[str, Callable[[], object]]) -> None:
-    """Have signals call something on a loop, as far as this system has them.
+    """Install signal handlers on an event loop, skipping signals that this platform lacks.
 
     Args:
-        loop: that runs in the main thread.
-        calls: by the signal's name, as "SIGTERM".
+        loop: The event loop, running in the main thread.
+        calls: Handlers by signal name, such as "SIGTERM".
     """
     present = {name: call for name, call in calls.items() if hasattr(signal, name)}
     try:
@@ -161,7 +161,7 @@ async def create_unix_server(
     path: str,
     backlog: int = 100,
 ) -> asyncio.AbstractServer:
-    """Listen on a Unix socket; raises OSError, also where there are none."""
+    """Listen on a Unix socket; raise OSError on failure or if the platform lacks them."""
     try:
         return await loop.create_unix_server(protocol, path, backlog=backlog)
     except NotImplementedError:
@@ -171,7 +171,7 @@ async def create_unix_server(
 async def connect_unix(
     loop: asyncio.AbstractEventLoop, protocol: Callable[[], asyncio.BaseProtocol], path: str
 ) -> None:
-    """Connect to a Unix socket; raises OSError, also where there are none."""
+    """Connect to a Unix socket; raise OSError on failure or if the platform lacks them."""
     try:
         await loop.create_unix_connection(protocol, path)
     except NotImplementedError:
@@ -183,12 +183,12 @@ def _no_unix_sockets() -> OSError:
 
 
 def run(coroutine: Coroutine[Any, Any, int]) -> int:
-    """Run a program to its end, on uvloop if it is there."""
+    """Run a main coroutine to completion, on uvloop if it is installed."""
     try:
         import uvloop
     except ImportError:
-        # Not the loop that asyncio has for Windows: that one stops listening for good when a
-        # client hangs up before it is taken.
+        # Avoid asyncio's default loop on Windows, which stops listening permanently when a client
+        # disconnects before it is accepted.
         with asyncio.Runner(loop_factory=asyncio.SelectorEventLoop) as runner:
             return runner.run(coroutine)
     return int(uvloop.run(coroutine))
@@ -197,7 +197,7 @@ def run(coroutine: Coroutine[Any, Any, int]) -> int:
 def _listen_without_asyncio(
     loop: asyncio.AbstractEventLoop, calls: Mapping[str, Callable[[], object]]
 ) -> None:
-    """Python calls a handler when its main thread goes on, so the loop has to be woken for it."""
+    """Install handlers with `signal.signal`, plus a socket that wakes the loop to run them."""
     heard, told = socket.socketpair()
     for end in (heard, told):
         end.setblocking(False)
@@ -217,7 +217,7 @@ def _pass_on(
 
 
 def _raise_open_files(wanted: int) -> str:
-    """Ask for so many, or as many as may be; return what is in the way."""
+    """Raise the limit to `required` or as far as allowed; return an error text, empty if none."""
     if resource is None:
         return f"select takes no more than {_SELECT_MAX} sockets on Windows"
     kind = resource.RLIMIT_NOFILE

@@ -1,7 +1,7 @@
-"""`redislab server`: one node as a program, started, logging and stopping as redis-server does.
+"""The `redislab server` entry point: runs one node as a process, like redis-server.
 
-A Sentinel is started in the same way, with other classes (`redislab.sentinel.main`). Follows `main`
-in `src/server.c` of Redis 7.0. The event loop is uvloop's where that is installed.
+A Sentinel starts the same way with different classes (`redislab.sentinel.main`). Follows `main` in
+`src/server.c` of Redis 7.0. Uses uvloop if it is installed.
 """
 
 from __future__ import annotations
@@ -33,13 +33,13 @@ from redislab.wire.rdb import lzf
 
 @dataclass(frozen=True)
 class Kind:
-    """A kind of node that can be run as a program.
+    """A kind of node that can run as a process.
 
     Attributes:
-        name: of the command that runs it.
-        letter: in its lines of the log, before the node runs.
-        read: reads a configuration from the words of a command line, and standard input.
-        make: makes a node.
+        name: The redislab subcommand that runs it.
+        role_letter: The role shown in log lines before the node starts.
+        read_config: Parses the configuration from the command line and standard input.
+        create_node: Creates the node.
     """
 
     name: str
@@ -52,11 +52,11 @@ SERVER = Kind("server", "C", lambda argv, stdin: Config.from_args(argv, stdin=st
 
 
 def main(argv: list[str], kind: Kind = SERVER) -> int:
-    """Run a node until it is told to stop.
+    """Run a node until it shuts down.
 
     Args:
-        argv: what redis-server takes: `[redis.conf] [--directive value ...]`.
-        kind: of node.
+        argv: The arguments of redis-server: `[redis.conf] [--directive value ...]`.
+        kind: The kind of node to run.
 
     Returns:
         The exit code: 0 after a clean stop, 1 for a bad configuration or an address in use.
@@ -78,7 +78,7 @@ def main(argv: list[str], kind: Kind = SERVER) -> int:
         return 1
     if config.daemonize and hasattr(os, "fork"):
         go_to_background()
-        log = _first_log(kind, sink)  # of another process
+        log = _first_log(kind, sink)  # the PID has changed
     elif config.daemonize:
         log.warning("WARNING: this system has no daemons, so it goes on in the foreground")
     for line in config.notes:
@@ -110,7 +110,7 @@ async def _serve(config: Config, kind: Kind, sink: Sink) -> int:
 
 
 def _first_log(kind: Kind, sink: Sink) -> Log:
-    """The log of this process as long as there is no node."""
+    """Return the log to use before the node exists."""
     log = Log(environment(sink, f"redis-{os.getpid()}"))
     log.role = kind.letter
     return log
@@ -132,7 +132,7 @@ def _announce(log: Log, kind: Kind, argv: list[str]) -> None:
 
 
 def go_to_background() -> None:
-    """Go on in a session of its own, with nothing on the standard streams; the caller is free."""
+    """Fork into a new session and redirect the standard streams to /dev/null."""
     if os.fork():
         os._exit(0)
     os.setsid()
@@ -157,10 +157,10 @@ def _remove_pid(path: str, node: Node) -> None:
 
 
 class Sink:
-    """Where log lines go: a stream, or a file that is opened by its name for every line.
+    """The destination of log lines: a stream, or a file that is reopened for every line.
 
     Args:
-        stream: for as long as there is no file; standard output by default.
+        stream: Used while no file is set; defaults to standard output.
     """
 
     def __init__(self, stream: TextIO | None = None) -> None:
@@ -168,10 +168,10 @@ class Sink:
         self._path = ""
 
     def open(self, path: str) -> None:
-        """Write to a file from now on; to the stream for an empty name.
+        """Switch to a log file, or to the stream if `path` is empty.
 
         Raises:
-            OSError: it cannot be opened.
+            OSError: The file cannot be opened.
         """
         if path:
             open_text(path, "a").close()
@@ -191,12 +191,12 @@ def _write_line(stream: TextIO, line: str) -> None:
         stream.write(line + "\n")
         stream.flush()
     except (OSError, ValueError):
-        # Nobody reads the log any more; the server goes on, as Redis does.
+        # The log's reader is gone. Keep serving, as Redis does.
         return
 
 
 def environment(log: Callable[[str], None], name: str) -> Environment:
-    """The surroundings of a node that is a program of its own: this process and its machine."""
+    """Build the `Environment` for a node that runs as its own process."""
     return Environment(
         name=name,
         random=random.Random(random.SystemRandom().getrandbits(128)),
@@ -217,5 +217,5 @@ def environment(log: Callable[[str], None], name: str) -> Environment:
 
 
 def start_program(path: str, arguments: Sequence[str], directory: str) -> subprocess.Popen[bytes]:
-    """Start a program that writes where this one does, and do not wait for it."""
+    """Start a child process that inherits the standard streams, without waiting for it."""
     return subprocess.Popen(list(arguments), executable=path, cwd=directory)

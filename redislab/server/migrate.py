@@ -1,9 +1,9 @@
-"""MIGRATE: keys move to another node, and are at every moment on one of the two.
+"""The MIGRATE command, which moves keys so that each is always on one of the two nodes.
 
-Redis does nothing else while it moves keys: both ends stand still, and a large key makes that long.
-So does a node here: it reads on, but runs no command until the other one has answered. A key is
-deleted once the target has said that it has it. Follows `migrateCommand` in `src/cluster.c` of
-Redis 7.0; `migratesockets.py` has the connections.
+Redis blocks both ends while it moves keys, so a large key causes a long stall. A node here keeps
+reading but runs no command until the target replies. A key is deleted once the target confirms it.
+Follows `migrateCommand` in `src/cluster.c` of Redis 7.0; `migratesockets.py` caches the
+connections.
 """
 
 from __future__ import annotations
@@ -29,23 +29,23 @@ _DEFAULT_MS = 1000
 _KEYS_AND_KEY = (
     "ERR When using MIGRATE KEYS option, the key argument must be set to the empty string"
 )
-# Its answer comes from another node, for which a transaction or a script waits with greenlet.
+# Inside a transaction or script, waiting for the target's reply requires greenlet.
 _CANNOT_WAIT = "ERR MIGRATE inside a transaction or a script needs the package greenlet"
 _UNREACHABLE = "IOERR error or timeout {}"
 _PAUSE = "migrate"
-# After so long the node's timers and its cluster bus stop as well, and others may take it for dead.
-# A brief wait leaves them alone: a timer that finds the node standing still loses its turn.
+# After this delay the node's timers and cluster bus stop too, so others may consider it failed. A
+# shorter wait leaves them running, because a timer that finds the node suspended skips its run.
 _BRIEF_S = 0.1
 
 
 class Migration(NamedTuple):
-    """What a MIGRATE asks for.
+    """The parsed arguments of MIGRATE.
 
     Attributes:
-        timeout_s: how long the other node may be silent, in seconds.
-        copy: leave the keys where they are.
-        replace: let them replace keys of the target.
-        credentials: the words after AUTH for the target; empty for none.
+        timeout_s: The maximum idle time of the connection, in seconds.
+        copy: Whether to keep the local keys.
+        replace: Whether to overwrite existing keys on the target.
+        credentials: The AUTH arguments for the target; empty for none.
     """
 
     host: bytes
@@ -81,7 +81,7 @@ def migrate(c: Client, args: list[bytes]) -> Answer:
         restores.append(request % (len(key), key, len(ttl), ttl, len(payload), payload))
     if not moving:
         return simple(b"NOKEY")
-    # However long it takes: a write between the copy and the deletion would be lost.
+    # No time limit: a write between the copy and the deletion would be lost.
     node.pause(math.inf, "all", _PAUSE)
     work = _transfer(node, migration, moving, restores)
     if c.deny_blocking:
@@ -96,7 +96,7 @@ def migrate(c: Client, args: list[bytes]) -> Answer:
 async def _answer_later(
     c: Client, args: list[bytes], migration: Migration, work: Coroutine[Any, Any, Outcome]
 ) -> None:
-    """Wait for the target beside the loop, and answer a client that waits meanwhile."""
+    """Await the transfer in the background, then reply to the blocked client."""
     node, was_master, stands = c.node, c.node.role == "master", False
 
     def stand_still() -> None:
@@ -113,7 +113,7 @@ async def _answer_later(
         if stands:
             node.loop.call_soon(node.go_on)  # once the keys are deleted
     if was_master and node.role != "master":
-        return  # its master decides about the keys now, and the client was told
+        return  # the new master owns the keys, and the client already got an error
     reply = _finish(c, migration, outcome)
     if (seconds := node.clock() - began) >= node.slow_seconds:
         node.note_slow(c, args, seconds)
@@ -135,7 +135,7 @@ def _parse(args: list[bytes]) -> Migration:
         elif word == b"replace":
             replace = True
         elif word == b"auth" and more:
-            credentials = (*credentials[:-1], args[at + 1])  # a user of AUTH2 stays
+            credentials = (*credentials[:-1], args[at + 1])  # keeps the username from AUTH2
             at += 1
         elif word == b"auth2" and more > 1:
             credentials = (args[at + 1], args[at + 2])
@@ -162,7 +162,7 @@ def _parse(args: list[bytes]) -> Migration:
 
 
 class Outcome(NamedTuple):
-    """What came of a migration: the keys that the target has taken, and an error or nothing."""
+    """The result of a migration: the keys the target accepted, and an error message or ""."""
 
     moved: tuple[bytes, ...]
     failure: str
@@ -171,15 +171,15 @@ class Outcome(NamedTuple):
 async def _transfer(
     node: Node, migration: Migration, keys: list[bytes], restores: list[bytes]
 ) -> Outcome:
-    """Send the keys; once more on a new connection if one ends before it has said anything."""
+    """Send the keys, retrying once if the connection closes before any key is acknowledged."""
     sockets, target = node.migrate_sockets, (migration.host, migration.port)
     for may_retry in (True, False):
         try:
             socket = await sockets.get(*target, migration.timeout_s)
         except ConnectionRefusedError:
-            # Redis finds out when it writes.
+            # Redis only notices this when it writes.
             return Outcome((), _UNREACHABLE.format("writing to target instance"))
-        except (OSError, TimeoutError, ValueError):  # a host may be no name at all
+        except (OSError, TimeoutError, ValueError):  # ValueError: a malformed hostname
             return Outcome((), _UNREACHABLE.format("connecting to the client"))
         head = []
         if migration.credentials:
@@ -214,7 +214,7 @@ async def _transfer(
 
 
 def _finish(c: Client, migration: Migration, outcome: Outcome) -> bytes:
-    """Delete the keys that the target has taken; the reply."""
+    """Delete the keys that the target accepted and return the reply."""
     if outcome.moved and not migration.copy:
         for key in outcome.moved:
             c.db.remove(key)

@@ -1,8 +1,8 @@
-"""The connections that MIGRATE makes, kept for the next one.
+"""The connection cache of MIGRATE.
 
-A connection is kept under the host and the port as the command names them, for ten seconds after
-its last use, and sixty-four at the most. Follows `migrateGetSocket` and
-`migrateCloseTimedoutSockets` in `src/cluster.c` of Redis 7.0.
+Connections are keyed by the host and port as given in the command. At most 64 are cached, each for
+ten seconds after its last use. Follows `migrateGetSocket` and `migrateCloseTimedoutSockets` in
+`src/cluster.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -20,16 +20,16 @@ if TYPE_CHECKING:
 _SOCKETS_MAX = 64
 _KEPT_S = 10
 _LOOK_S = 1.0
-_LINE_BYTES_MAX = 1023  # of a reply; Redis reads no more of it
+_LINE_BYTES_MAX = 1023  # Redis reads no more of a reply line
 
 
 class BrokenError(Exception):
-    """A connection is of no use any more.
+    """A connection to a MIGRATE target timed out or closed.
 
     Attributes:
-        doing: "writing" or "reading".
-        timed_out: the other node was silent for too long; else the connection has ended.
-        replies: what it had answered before.
+        operation: "writing" or "reading".
+        timed_out: True for a timeout, False if the connection closed.
+        replies: The replies received before the failure.
     """
 
     def __init__(self, doing: str, replies: list[bytes], *, timed_out: bool) -> None:
@@ -40,11 +40,11 @@ class BrokenError(Exception):
 
 
 class MigrateSocket(asyncio.Protocol):
-    """A connection to a target. As in Redis, each line that comes back is taken for a reply.
+    """A connection to a MIGRATE target. As in Redis, each received line counts as one reply.
 
     Attributes:
-        database: the one that is selected there; -1 where that is not known.
-        used: when it was used last, in seconds since the epoch.
+        database: The database selected on the target; -1 if unknown.
+        last_used: The Unix time of the last use, in seconds.
     """
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
@@ -57,12 +57,12 @@ class MigrateSocket(asyncio.Protocol):
         self._news: asyncio.Future[bool] | None = None
 
     async def exchange(self, requests: list[bytes], timeout_s: float) -> list[bytes]:
-        """Send requests, and read a reply to each: a line without its end.
+        """Send requests and return one reply line for each, without the line terminator.
 
-        The timeout is for silence. A large key may take longer, as long as its bytes keep leaving.
+        The timeout is an idle timeout: a large key may take longer while bytes are being sent.
 
         Raises:
-            BrokenError: not all replies came.
+            MigrateIOError: Not all replies arrived.
         """
         transport, wanted = self._transport, len(requests)
         if not transport.is_closing():
@@ -79,30 +79,30 @@ class MigrateSocket(asyncio.Protocol):
         return replies
 
     def close(self) -> None:
-        """End it; what has not left yet is of no use any more."""
+        """Close the connection, discarding any unsent data."""
         if self._transport.get_write_buffer_size():
             self._transport.abort()
         else:
             self._transport.close()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """The target has taken the connection."""
+        """Store the transport."""
         self._transport = cast("asyncio.Transport", transport)
 
     def data_received(self, data: bytes) -> None:
-        """Replies, or a part of one."""
+        """Split received data into reply lines and wake the waiter."""
         *lines, rest = (self._rest + data).replace(b"\r\n", b"\n").split(b"\n")
         self._lines += lines
         self._rest = rest[:_LINE_BYTES_MAX]
         self._wake(heard=True)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """It has ended."""
+        """Mark the connection as closed and wake the waiter."""
         self._has_ended = True
         self._wake(heard=True)
 
     async def _hears(self, timeout_s: float) -> bool:
-        """Whether anything comes in time, be it the end of the connection."""
+        """Return whether data arrives or the connection closes within the timeout."""
         self._news = self._loop.create_future()
         timer = self._loop.call_later(timeout_s, self._wake)
         try:
@@ -116,10 +116,10 @@ class MigrateSocket(asyncio.Protocol):
 
 
 def _port(text: bytes) -> int:
-    """The number that a text begins with, as far as a port goes, as C reads it.
+    """Parse a port as C does: the leading integer, truncated to 16 bits.
 
     Raises:
-        OSError: it is below zero, which is no service that the resolver knows.
+        OSError: The number is negative, which the resolver rejects.
     """
     number = leading_integer(text)
     if number < 0:
@@ -128,7 +128,7 @@ def _port(text: bytes) -> int:
 
 
 class MigrateSockets:
-    """The connections of one node to targets."""
+    """The cached MIGRATE connections of one node."""
 
     def __init__(self, node: Node) -> None:
         self.node = node
@@ -138,10 +138,10 @@ class MigrateSockets:
         return len(self._sockets)
 
     async def get(self, host: bytes, port: bytes, timeout_s: float) -> MigrateSocket:
-        """A connection that is there, or a new one.
+        """Return a cached connection, or open a new one.
 
         Raises:
-            OSError, TimeoutError: none can be made.
+            OSError, TimeoutError: Connecting failed.
         """
         if (host, port) not in self._sockets:
             if len(self._sockets) >= _SOCKETS_MAX:
@@ -169,7 +169,7 @@ class MigrateSockets:
             found.close()
 
     def close(self) -> None:
-        """Close all of them."""
+        """Close all connections."""
         for name in list(self._sockets):
             self.drop(*name)
 

@@ -1,8 +1,8 @@
-"""MONITOR: every command as it runs (`replicationFeedMonitors`, `src/replication.c`, Redis 7.0).
+"""The MONITOR command (`replicationFeedMonitors` in `src/replication.c` of Redis 7.0).
 
     +1700000000.123456 [0 127.0.0.1:50000] "SET" "a" "1"
 
-Passwords are replaced here, for MONITOR and for the slow log.
+This module also redacts passwords, for both MONITOR and the slow log.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _ESCAPES = {0x5C: "\\\\", 0x22: '\\"', 10: "\\n", 13: "\\r", 9: "\\t", 7: "\\a",
 
 @command("monitor")
 def monitor(c: Client, args: list[bytes]) -> Reply:
-    """MONITOR: from now on this connection is shown every command."""
+    """MONITOR: stream every subsequent command to this connection."""
     if c.deny_blocking:
         raise CommandError("ERR MONITOR isn't allowed for DENY BLOCKING client")
     if c.monitoring:
@@ -38,7 +38,7 @@ def monitor(c: Client, args: list[bytes]) -> Reply:
 
 
 def feed(node: Node, client: Client, args: Sequence[bytes]) -> None:
-    """Show a command to all who monitor."""
+    """Send a command to all monitoring clients."""
     seconds = node.environment.unix_time()
     if client.in_script:
         source = "lua"
@@ -54,7 +54,7 @@ def feed(node: Node, client: Client, args: Sequence[bytes]) -> None:
 
 
 def represent(word: bytes) -> str:
-    """A word in double quotes, with every byte that is not printable escaped (`sdscatrepr`)."""
+    """Quote an argument and escape its unprintable bytes (`sdscatrepr`)."""
     return '"' + "".join(_character(byte) for byte in word) + '"'
 
 
@@ -63,7 +63,7 @@ def _character(byte: int) -> str:
 
 
 def shown(entry: Entry, args: list[bytes]) -> list[bytes]:
-    """A request as others may see it: without passwords."""
+    """Return a request's arguments with passwords redacted."""
     name = entry.name
     if name == "auth":
         return [args[0], *[REDACTED] * min(len(args) - 1, 2), *args[3:]]
@@ -82,7 +82,7 @@ def shown(entry: Entry, args: list[bytes]) -> list[bytes]:
 
 
 def _after_option(args: list[bytes]) -> list[bytes]:
-    """Hide what follows AUTH (two words for HELLO) and AUTH2."""
+    """Redact the arguments of AUTH (two for HELLO) and AUTH2."""
     hidden = list(args)
     widths = {b"auth": 2 if args[0].lower() == b"hello" else 1, b"auth2": 2}
     at = 2

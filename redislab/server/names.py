@@ -1,17 +1,17 @@
-"""Names and versions that several files tell clients."""
+"""The Redis version that a node reports, and client name validation."""
 
 from __future__ import annotations
 
 from redislab.engine.errors import CommandError
 
-VERSION = "7.0.15"  # of Redis: whose behavior is followed to the letter
+VERSION = "7.0.15"  # the Redis version whose behavior is reproduced exactly
 
 
 def check_name(name: bytes) -> None:
-    """Check a name for CLIENT SETNAME.
+    """Validate a name for CLIENT SETNAME.
 
     Raises:
-        CommandError: it has a character that would make CLIENT LIST unreadable.
+        CommandError: The name has a character that would break the CLIENT LIST format.
     """
     if any(not 33 <= byte <= 126 for byte in name):
         raise CommandError(

@@ -1,9 +1,8 @@
-"""One Redis node on plain asyncio.
+"""`Node`: one Redis server on plain asyncio.
 
-`Node` owns the keyspace, the clients and the parts of the server, and is the one place that knows
-them all; what a part does stands in its own file. Its life is `start`, `stop`, `abort`; the
-periodic work of Redis' `serverCron` (`src/server.c` of Redis 7.0) is in `cron.py`, listening in
-`listeners.py`.
+`Node` owns the keyspace, the clients and all server components, each of which has its own file. Its
+lifecycle is `start`, then `stop` or `abort`. The periodic work of `serverCron` (`src/server.c` of
+Redis 7.0) is in `cron.py`, and the listening sockets are in `listeners.py`.
 """
 
 from __future__ import annotations
@@ -67,31 +66,31 @@ _CROSS_PROTOCOL = (
 
 
 class Node:
-    """One Redis node. A Sentinel is one as well, with other commands and without data.
+    """One Redis node. A Sentinel is a node too, with different commands and no data.
 
     Args:
-        config: its directives, as read from redis.conf and the command line.
-        environment: its clocks, random source and log.
+        config: The directives from redis.conf and the command line.
+        environment: The node's clocks, random source and log.
 
     Attributes:
-        quick_commands: those that a session may run for a plain client without asking anything
-            first; none while a gate of the node as a whole can be closed (`gates.node_is_plain`).
-        bounded_commands: their stand-in while there is a `maxmemory`. A session may run these
-            without asking once it has reserved memory for them (`Eviction.has_room_for`).
-        current: the client whose command runs now.
-        title: what it calls itself in its last line of the log.
-        holds_data: it has data that outlive it, and somebody may follow it.
-        role, mode: what HELLO and INFO say: "master" or "replica", "standalone".
-        router: of a member of a cluster, says which requests belong to other nodes.
-        serves_at_once: of such a member, whether it serves a request with one key without further
-            questions; None where every node does.
-        more_gates: questions that parts built on top of the node ask before a command runs; each
-            raises CommandError to refuse it.
-        slow_seconds: a command that takes as long is noted by the slow log or the latency monitor.
-        bus_connections, bus_bytes: of a member of a cluster, how many connections it has with other
-            nodes, and what they hold.
-        stopped: set once the node has stopped, by whatever way. Made by `start`.
-        exit_code: of a node that has ended because it could not go on.
+        quick_commands: The fast-path commands, which a session runs for a plain client without
+            checks. Empty while a check on node state can fail (`allows_fast_path`).
+        bounded_commands: Replaces `quick_commands` while `maxmemory` is set. A session runs these
+            without checks once it has reserved memory for them (`Eviction.has_room_for`).
+        current: The client whose command is running.
+        title: The program name in the final log line.
+        holds_data: Whether the node has data that can be persisted and replicated.
+        role, mode: As reported by HELLO and INFO: "master" or "replica"; "standalone".
+        router: On a cluster node, redirects requests that belong to other nodes.
+        serves_locally: On a cluster node, returns whether a single-key request can be served
+            without further routing checks; None on other nodes.
+        extra_checks: Checks that other components run before each command; each raises CommandError
+            to reject it.
+        slow_seconds: The minimum duration that the slow log or the latency monitor records.
+        bus_connections, bus_bytes: On a cluster node, the number of cluster bus links and the
+            memory they hold.
+        stopped: Set once the node has stopped for any reason. Created by `start`.
+        exit_code: Set if the node exited through `die`.
     """
 
     title: ClassVar[str] = "Redis"
@@ -108,8 +107,8 @@ class Node:
         self.run_id = f"{self.random.getrandbits(160):040x}"
         self.role, self.mode = "master", "standalone"
         self.engine = Engine(config.databases, self.now_ms, self.random)
-        # Every command by its lower-case name, and those on data once more, in the two spellings
-        # that clients use: the short cut of a session.
+        # All commands by lowercase name, then the data commands in the two spellings that clients
+        # use, for the session's fast path.
         self.commands = build_table(config.renamed_commands, self.handlers(), config.commands)
         self._quick = quick_commands(self.commands)
         self._quick_reads = {k: entry for k, entry in self._quick.items() if not entry.writes}
@@ -145,12 +144,12 @@ class Node:
         self.bytes_in = self.bytes_out = self.reads = self.writes = 0
         self.slow_seconds = float("inf")
         self._next_client_id = 1
-        # Who pauses clients, in which mode ("all", "write") and until when on the loop's clock.
+        # Client pauses: reason -> (mode "all" or "write", end time on the loop's clock).
         self.pauses: dict[str, tuple[str, float]] = {}
         self._postponed: dict[Client, list[bytes]] = {}
         self.asleep = False
-        self._standing = 0  # how many pieces of work it stands still for
-        self._awake_at, self._slept = -math.inf, 0.0  # a loop's clock may show less than 0
+        self._standing = 0  # `suspend` calls without a matching `resume`
+        self._awake_at, self._slept = -math.inf, 0.0  # a loop's clock can be negative
         self._warned_cross_protocol = float("-inf")
         self._handles: dict[asyncio.TimerHandle, None] = {}
         self.stopping = False
@@ -161,18 +160,18 @@ class Node:
 
     @classmethod
     def handlers(cls) -> Mapping[bytes, Handler]:
-        """The handlers of its commands, by full name."""
+        """Return the command handlers by full name."""
         load_commands()
         return HANDLERS
 
     # -- life ----------------------------------------------------------------------------------
 
     async def start(self) -> None:
-        """Listen on the configured addresses, and load the data.
+        """Listen on the configured addresses and load the data.
 
         Raises:
-            OSError: when an address cannot be had, such as a port in use.
-            ExitError: the data cannot be loaded, or the node was told to end meanwhile.
+            OSError: An address cannot be bound, for example because the port is in use.
+            ExitError: The data cannot be loaded, or a shutdown was requested during startup.
         """
         self.loop = asyncio.get_running_loop()
         self.loop_time = self.loop.time
@@ -192,22 +191,22 @@ class Node:
         self.begin()
 
     async def start_up(self) -> None:
-        """What is done before anybody is served.
+        """Initialize the node before it serves clients.
 
         Raises:
-            ExitError: that cannot be done, or the node was told to end meanwhile.
+            ExitError: Initialization failed, or a shutdown was requested in the meantime.
         """
         self.log.warning("Server initialized")
         self.acl.start_up()
         await self.persistence.start_up()
 
     def begin(self) -> None:
-        """What is done once clients are served."""
+        """Finish startup once clients are being served."""
         self.replication.start()
         self.log.notice("Ready to accept connections")
 
     def _introduce(self) -> None:
-        """Tell who listens here: in a line, or in some that catch the eye."""
+        """Log the mode and port, as one line or as a banner (`always-show-logo`)."""
         port = self.config.port or self.config.tls_port
         if not self.config.always_show_logo:
             self.log.notice(f"Running mode={self.mode}, port={port}.")
@@ -222,7 +221,7 @@ class Node:
             self.environment.log(f"    {line}")
 
     async def stop(self) -> None:
-        """Close the listeners and every connection in an orderly way; nothing is saved."""
+        """Close the listeners and all connections gracefully, without saving."""
         self._end()
         self.outbox.release()
         for client in list(self.clients.values()):
@@ -232,9 +231,9 @@ class Node:
         self.stopped.set()
 
     def abort(self) -> None:
-        """Drop everything at once, as a kill does: no reply is finished, nothing is saved.
+        """Drop all connections immediately, like a kill, without finishing replies or saving.
 
-        A write whose reply has gone out goes out to the replicas: in Redis one turn sends both.
+        Acknowledged writes are still sent to replicas: Redis sends both in one loop iteration.
         """
         self.replication.masterside.flush()
         self._end()
@@ -244,7 +243,7 @@ class Node:
         self.stopped.set()
 
     def die(self, code: int) -> None:
-        """End at once, as a process does with `exit`: what was not said is not said any more."""
+        """Exit immediately, like a process calling `exit`; unsent replies are dropped."""
         if not self.stopping:
             self.exit_code = code
             self.outbox.drop()
@@ -265,13 +264,13 @@ class Node:
         self._handles.clear()
 
     def call_later(self, seconds: float, call: Callable[[], None]) -> asyncio.TimerHandle:
-        """`loop.call_later`, cancelled when the node ends; a late call has all read before."""
+        """Schedule a callback that is canceled on stop; if it is late, sockets are read first."""
         handle: asyncio.TimerHandle
 
         def run() -> None:
             nonlocal handle
             self._handles.pop(handle, None)
-            del handle  # leaves no cycle
+            del handle  # avoids a reference cycle
             call()
 
         handle = call_later(self.loop, seconds, run)
@@ -281,12 +280,12 @@ class Node:
     # -- clients -------------------------------------------------------------------------------
 
     def refuses(self, transport: asyncio.Transport) -> str | None:
-        """Why a new connection is refused, or None."""
+        """Count a new connection and return why it is refused, or None to accept it."""
         self.stats.connections += 1
         return self.limits.refuses(transport)
 
     def admit(self, session: Session) -> Client:
-        """A client for a new connection."""
+        """Create and register the client for a new connection."""
         client = Client(self, self.next_client_id(), session)
         self.listeners.describe(client, session.transport)
         self.clients[client.id] = client
@@ -297,12 +296,12 @@ class Node:
         return client
 
     def next_client_id(self) -> int:
-        """A number that no client has had."""
+        """Allocate a unique client ID."""
         self._next_client_id += 1
         return self._next_client_id - 1
 
     def new_engine(self) -> Engine:
-        """An engine without data, to load some into beside the present data."""
+        """Return an empty engine, for loading a dataset alongside the current one."""
         fresh = Engine(len(self.engine.databases), self.now_ms, self.random)
         fresh.limits = self.engine.limits
         fresh.expires_by_itself = self.engine.expires_by_itself
@@ -310,7 +309,7 @@ class Node:
         return fresh
 
     def adopt(self, other: Engine) -> None:
-        """Take over the data of another engine, in place of the present data."""
+        """Replace the current data with the data of another engine."""
         if self.engine.on_flushed is not None:
             self.engine.on_flushed()
         other.maxmemory_policy = self.engine.maxmemory_policy  # it may have changed meanwhile
@@ -320,7 +319,7 @@ class Node:
         self.eviction.recheck()
 
     def image_facts(self) -> dict[str, object]:
-        """What an RDB file says of the node that wrote it (aux fields)."""
+        """Return the aux fields that describe this node in an RDB file."""
         return {
             "redis-ver": VERSION,
             "redis-bits": 64,
@@ -329,7 +328,7 @@ class Node:
         }
 
     def unblock_for_role_change(self, error: bytes) -> None:
-        """The node follows another one now: whoever waits is told so, and let go."""
+        """Unblock and disconnect blocked clients with an error when the node becomes a replica."""
         for client in list(self.blocking.requests):
             waits = client.blocked is not None and not client.blocked.is_done
             if waits and not client.postponed and client is not self.scripts.slow.client:
@@ -339,7 +338,7 @@ class Node:
                     self.loop.call_soon(client.session.flush)
 
     def close(self, client: Client) -> None:
-        """End a client's connection now; what was not sent yet is lost."""
+        """Close a client's connection immediately, discarding unsent output."""
         session = client.session
         self.forget(client)
         if session is not None:
@@ -347,7 +346,7 @@ class Node:
             session.transport.abort()
 
     def forget(self, client: Client) -> None:
-        """A connection is gone."""
+        """Remove a disconnected client from all components."""
         if self.clients.pop(client.id, None) is None:
             return
         self.client_memory.forget(client)
@@ -361,22 +360,22 @@ class Node:
             self.refresh()
 
     def discard(self, client: Client) -> None:
-        """Forget a client's transaction."""
+        """Discard a client's transaction."""
         transactions.discard(client)
 
     def refresh_clients(self) -> None:
-        """Work out again which clients are plain, after users have changed."""
+        """Recompute which clients can use the fast path after ACL users change."""
         for client in self.clients.values():
             client.refresh()
 
     # -- what commands and sessions ask ----------------------------------------------------------
 
     def now_ms(self) -> int:
-        """Milliseconds since the epoch, on the node's clock."""
+        """Return the node's Unix time in milliseconds."""
         return int(self.environment.unix_time() * 1000)
 
     def refresh(self) -> None:
-        """Work out again which commands need no questions."""
+        """Recompute which commands can use the fast path."""
         writable, limited = gates.write_gates_are_open(self), self.config.maxmemory
         self.quick_commands: dict[bytes, Entry] = {}
         self.bounded_commands: dict[bytes, Entry] = {}
@@ -389,14 +388,14 @@ class Node:
             self.quick_commands = self._quick if writable else self._quick_reads
 
     def failed(self, entry: Entry | None, failure: CommandError) -> bytes:
-        """The error reply of a command that ran and failed."""
+        """Count a command that failed while running and return its error reply."""
         if entry is not None:
             entry.failed += 1
         self.count_error(failure.message)
         return error(failure.message)
 
     def crashed(self, args: list[bytes], bug: Exception) -> bytes:
-        """The reply of a command that met a bug of ours; the log has the traceback."""
+        """Log the traceback of an unexpected exception in a command and return an error reply."""
         for line in "".join(traceback.format_exception(bug)).splitlines():
             self.log.warning(line)
         name = args[0].decode("utf-8", "replace")
@@ -405,7 +404,7 @@ class Node:
         return error(message)
 
     def reset_statistics(self) -> None:
-        """CONFIG RESETSTAT."""
+        """Reset the statistics, for CONFIG RESETSTAT."""
         self.stats.reset()
         for entry in self.entries:
             entry.reset()
@@ -417,7 +416,7 @@ class Node:
         self.bytes_in = self.bytes_out = self.reads = self.writes = 0
 
     def user_lines(self) -> list[bytes]:
-        """The users as CONFIG REWRITE writes them, what follows `user` on each line."""
+        """Return the arguments of each `user` line for CONFIG REWRITE."""
         return [b"%b %b" % (name, self.acl.users[name].describe()) for name in self.acl.names()]
 
     def count_error(self, message: str) -> None:
@@ -425,21 +424,21 @@ class Node:
         self.stats.count_error(message)
 
     def note_slow(self, client: Client, args: list[bytes], seconds: float) -> None:
-        """A command took long: tell the slow log and the latency monitor."""
+        """Report a slow command to the slow log and the latency monitor."""
         if client is self.scripts.slow.client:
-            return  # its script goes on; how long it has taken is told at its end
+            return  # the script is still running; its duration is recorded when it ends
         entry = client.executing
         assert entry is not None
         self.slowlog.add(client, entry, args, seconds)
         self.latency.add("fast-command" if "fast" in entry.flags else "command", seconds)
 
     def note_protocol_error(self, client: Client, message: str) -> None:
-        """A client broke the protocol."""
+        """Count and log a client's protocol error."""
         self.stats.count_error("ERR " + message)
         self.limits.log_protocol_error(client, message)
 
     def refuse_cross_protocol(self, client: Client) -> None:
-        """A browser was made to talk to us: end that at once."""
+        """Disconnect a client that sent HTTP, which suggests cross-protocol scripting."""
         now = self.loop_time()
         if now - self._warned_cross_protocol > 60:
             self._warned_cross_protocol = now
@@ -447,42 +446,42 @@ class Node:
         self.close(client)
 
     def show_monitors(self, client: Client, entry: Entry, args: list[bytes]) -> None:
-        """Show a command that ran to the clients in MONITOR."""
+        """Send an executed command to the MONITOR clients."""
         if entry.flags.isdisjoint({"skip_monitor", "admin"}):
             feed(self, client, shown(entry, args))
 
     def check_query(self, session: Session) -> None:
-        """Mind the limit on what a client may send before it is run."""
+        """Enforce the query buffer limit."""
         self.limits.check_query(session)
 
     def check_output(self, session: Session) -> None:
-        """Mind the limits on what a client may leave unread."""
+        """Enforce the output buffer limits."""
         self.limits.check_output(session)
 
     # -- sending on what changes ---------------------------------------------------------------
 
     def propagate(self, client: Client, entry: Entry, args: list[bytes]) -> None:
-        """A command has run: send what it changed to whoever wants to know."""
+        """Propagate an executed command's changes to the replicas and the AOF."""
         self.propagation.command(client, args)
         client.write_offset = self.replication.history.offset
 
     def force_propagation(self) -> None:
-        """Send the command at hand on although it changes no data, as PUBLISH is."""
+        """Propagate the current command even though it changes no data, as for PUBLISH."""
         self.propagation.forced = True
 
     def begin_transaction(self) -> None:
-        """What is propagated from here on belongs together."""
+        """Start a group of commands that are propagated atomically."""
         self.propagation.depth += 1
 
     def end_transaction(self) -> None:
-        """The end of what belongs together."""
+        """End the atomic group and flush it."""
         self.propagation.depth -= 1
         self.propagation.flush()
 
     # -- pauses and sleep ------------------------------------------------------------------------
 
     def pause(self, seconds: float, mode: str, why: str = "client") -> None:
-        """Hold commands back; of two pauses of one cause the longer and stricter one counts."""
+        """Pause clients; two pauses for the same reason merge into the longer and stricter one."""
         ends = self.loop_time() + seconds
         before = self.pauses.get(why)
         if before is not None:
@@ -500,7 +499,7 @@ class Node:
             self._resume_postponed()
 
     def pause_mode(self) -> str:
-        """What is held back now: "all", "write" or nothing ("")."""
+        """Return the current pause mode: "all", "write", or "" if not paused."""
         if not self.pauses:
             return ""
         self._check_pauses()
@@ -517,7 +516,7 @@ class Node:
             self._resume_postponed()
 
     def sleep(self, seconds: float) -> None:
-        """Serve nobody for a time, as DEBUG SLEEP does, without stopping the loop."""
+        """Stop serving clients for a while, as DEBUG SLEEP does, without blocking the loop."""
         self._awake_at = max(self._awake_at, self.loop_time() + seconds)
         self._slept += seconds
         self.asleep = True
@@ -531,22 +530,22 @@ class Node:
             self.call_later(max(rest, 0.001), self._end_sleep)
 
     def sleep_remaining(self) -> float:
-        """Seconds until a sleeping node wakes, 0 for one that is awake."""
+        """Return the seconds until a sleeping node wakes, or 0 if it is awake."""
         return max(self._awake_at - self.loop_time(), 1e-6) if self.asleep else 0.0
 
     def take_sleep(self) -> float:
-        """Seconds that the command at hand has slept; asked once."""
+        """Return and reset the seconds that the current command has slept."""
         slept, self._slept = self._slept, 0.0
         return slept
 
     def stand_still(self) -> None:
-        """Serve nobody until `go_on` is called; calls add up."""
+        """Stop serving clients until `resume` is called; calls nest."""
         self._standing += 1
         self.asleep = True
         self.refresh()
 
     def go_on(self) -> None:
-        """The end of what the node stood still for."""
+        """Undo one call to `suspend`."""
         self._standing -= 1
         self._wake()
 
@@ -557,7 +556,7 @@ class Node:
             self._resume_postponed()
 
     def postpone(self, client: Client, args: list[bytes]) -> Reply:
-        """Keep a command until the pause is over."""
+        """Defer a command until the pause or sleep ends."""
         client.postponed = True
         self._postponed[client] = args
         return Block((), 0, lambda _c, _key: None, b"")

@@ -1,11 +1,11 @@
-"""What a node answers, held back until the append-only file has what the answers are about.
+"""Hold replies back until the append-only file contains the writes they depend on.
 
-Redis writes the append-only file just before it goes to sleep in its event loop, and its replies
-just after that (`beforeSleep` in `src/server.c` of Redis 7.0): a client never learns of a change
-that is not in the file. Here, from the first change on that a turn of the loop makes, sessions hand
-what they would write to the outbox, also those that only read: they may have seen the change. In
-the next turn the file is written, once for all of them, and they speak. Under `appendfsync always`
-they wait until the file is on the medium, while the next changes gather behind them.
+Redis writes the AOF just before its event loop sleeps, and sends replies right after that
+(`beforeSleep` in `src/server.c` of Redis 7.0), so a client never sees a change that is not in the
+file. Here, after the first change in a loop iteration, sessions hand their output to the outbox.
+That includes read-only sessions, which may have seen the change. The next iteration writes the file
+once for all of them and sends the replies. With `appendfsync always`, the replies wait for the
+fsync while later changes queue up behind them.
 """
 
 from __future__ import annotations
@@ -18,17 +18,17 @@ if TYPE_CHECKING:
     from redislab.server.node import Node
     from redislab.server.session import Session
 
-# What a session says, or None for the end of its connection.
+# A session's output, or None to close its connection.
 _Message = tuple["Session", bytes | None]
 
 
 class Outbox:
-    """The outbox of one node.
+    """The replies of one node that are waiting for the AOF.
 
     Attributes:
-        holding: sessions are to hand over what they would write.
-        flush: writes the append-only file. It returns what the replies have to wait for then, or
-            None if they may leave.
+        holding: Whether sessions must hand their output to the outbox.
+        flush: Writes the AOF. Returns a future that the replies must wait for, or None if they can
+            be sent.
     """
 
     def __init__(self, node: Node) -> None:
@@ -39,42 +39,42 @@ class Outbox:
         self._blocks = 0
 
     def begin(self) -> None:
-        """Something has changed: hold everything until the file is written."""
+        """Start holding output after a change, until the AOF is written."""
         if not self.holding:
             self.holding = True
             self.node.loop.call_soon(self._turn)
 
     def hold(self, session: Session, payload: bytes) -> None:
-        """Keep what a session says."""
+        """Queue a session's output."""
         self._held.append((session, payload))
 
     def hold_end(self, session: Session) -> None:
-        """Close a session's connection once it has said what is kept."""
+        """Queue closing a session's connection after its held output."""
         self._held.append((session, None))
 
     def block(self) -> None:
-        """Let nothing out until `unblock` is called; blocks add up."""
+        """Hold all output until `unblock` is called; calls nest."""
         self._blocks += 1
         self.holding = True
 
     def unblock(self) -> None:
-        """End a block."""
+        """Undo one call to `block`."""
         self._blocks -= 1
         self._turn()
 
     def wait_for(self, barrier: Future[None]) -> None:
-        """Let nothing out until something is done."""
+        """Hold all output until a future completes."""
         self.block()
         barrier.add_done_callback(lambda _: self.unblock())
 
     def release(self) -> None:
-        """Let everything out that is kept, whatever it waits for."""
+        """Send all held output immediately, whatever it is waiting for."""
         held, self._held = self._held, []
         self._deliver(held)
         self.holding = False
 
     def drop(self) -> None:
-        """Forget everything that is kept: the node is dead."""
+        """Discard all held output when the node dies."""
         self._held.clear()
 
     def _turn(self) -> None:
@@ -82,7 +82,7 @@ class Outbox:
             return
         barrier = self.flush()
         if self._is_over():
-            return  # the node has died of what it could not write
+            return  # a failed AOF write made the node exit
         if barrier is None:
             self.release()
             return

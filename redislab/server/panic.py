@@ -1,8 +1,8 @@
-"""What a node does that finds itself in a state in which it must not go on.
+"""Panic: log a fatal internal error and terminate the node.
 
-Redis writes a report of everything it knows of itself into its log and calls `abort`. Here the log
-gets the lines that say why, and the node ends with the exit code that a shell tells of such a
-process, or with 1 under `use-exit-on-panic`. Follows `_serverPanic` in `src/debug.c` of Redis 7.0.
+Redis logs a full crash report and calls `abort`. A node here logs only the reason, and exits with
+the code that a shell reports for SIGABRT, or with 1 under `use-exit-on-panic`. Follows
+`_serverPanic` in `src/debug.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -14,11 +14,11 @@ from redislab.server.exits import ExitError
 if TYPE_CHECKING:
     from redislab.server.node import Node
 
-_ABORTED = 128 + 6  # what a shell says of a process that SIGABRT has ended
+_ABORTED = 128 + 6  # as reported by a shell
 
 
 def panic(node: Node, reason: str) -> ExitError:
-    """Let the log tell why the node cannot go on; what ends it is returned, to be raised."""
+    """Log the reason for a panic and return the ExitError for the caller to raise."""
     node.log.warning("-" * 48)
     node.log.warning("!!! Software Failure. Press left mouse button to continue")
     node.log.warning(f"Guru Meditation: {reason}")

@@ -1,12 +1,12 @@
-"""What a node sends on: the seam for replicas and the append-only file.
+"""Command propagation to replicas and the append-only file.
 
-A command that changed data is passed on as it came, or as it rewrote itself (`Caller.rewrite`), to
-every sink: `sink(database index, commands)`. Commands that belong together, those of a transaction
-or of one command that rewrote itself into several, arrive in one call and are meant to be wrapped
-in MULTI and EXEC (`propagatePendingCommands` in `src/server.c` of Redis 7.0).
+A command that changed data is passed to every sink, either unchanged or as it rewrote itself
+(`Caller.rewrite`), with its database index. The commands of a transaction, or of one command that
+rewrote itself into several, arrive in one call and should be wrapped in MULTI and EXEC
+(`propagatePendingCommands` in `src/server.c` of Redis 7.0).
 
-Most writes are requests that stand alone and are sent on as they came. A sink that wants bytes can
-have those of the request then: nothing is encoded, and a replica costs its master next to nothing.
+Most writes are single requests that propagate unchanged. A byte sink can then take the raw request
+bytes, so nothing is encoded and a replica costs its master almost nothing.
 """
 
 from __future__ import annotations
@@ -19,35 +19,35 @@ if TYPE_CHECKING:
     from redislab.server.clients.client import Client
     from redislab.server.node import Node
 
-# Whom a command is sent to: the append-only file, the replicas, or both (`redis.set_repl`).
+# Propagation targets: the append-only file, the replicas, or both (`redis.set_repl`).
 FILE, REPLICAS = 1, 2
 EVERYBODY = FILE | REPLICAS
 
-# They look at keys that nobody named, and so may find that several have expired.
+# These commands visit arbitrary keys, so they may expire several unrelated ones.
 _AT_RANDOM = frozenset({b"randomkey", b"scan"})
 
-# One or more commands that are to be applied together, each with the number of its database.
+# Takes one or more commands to apply atomically, each with its database index.
 Sink = Callable[[list[tuple[int, list[bytes]]]], None]
-# One command by itself, encoded: the number of its database, and its bytes; the offset after it.
+# Takes a database index and one encoded command; returns the offset after the command.
 ByteSink = Callable[[int, bytes], int]
 
 
 class Propagation:
-    """What one node sends on, and to whom.
+    """The propagation state and sinks of one node.
 
     Attributes:
-        depth: how many units of commands that belong together are open.
-        forced: send the command at hand on although it changed no data.
-        targets: whom commands are sent to now; a script can change it for those it calls.
+        depth: The number of open atomic units, such as transactions and scripts.
+        forced: Whether to propagate the current command even though it changed no data.
+        targets: The current targets; a script can change them for the commands it calls.
     """
 
     def __init__(self, node: Node) -> None:
         self.node = node
         self._engine = node.engine
         self.sinks: dict[Sink, int] = {}
-        self._sinks: list[Sink] = []  # the same, for going through them quickly
+        self._sinks: list[Sink] = []  # the keys of `sinks`, for fast iteration
         self._byte_sinks: dict[Sink, ByteSink] = {}
-        # What takes the bytes of a request, where there is one sink and it does.
+        # Set if there is exactly one sink and it accepts raw request bytes.
         self._byte_sink: ByteSink | None = None
         self.targets = EVERYBODY
         self.depth = 0
@@ -56,12 +56,12 @@ class Propagation:
         self._pending: list[tuple[int, int, list[bytes]]] = []  # targets, database, command
 
     def add(self, sink: Sink, target: int = EVERYBODY, byte_sink: ByteSink | None = None) -> None:
-        """Send what changes from now on to a sink.
+        """Register a sink for all subsequent changes.
 
         Args:
-            sink: what takes commands.
-            target: whose it is, the file's or the replicas'.
-            byte_sink: takes, in its stead, a command whose bytes are at hand.
+            sink: Receives the commands.
+            target: The target that the sink represents, `FILE` or `REPLICAS`.
+            byte_sink: Used instead of `sink` when a command's raw bytes are available.
         """
         self.sinks[sink] = target
         if byte_sink is not None:
@@ -74,7 +74,7 @@ class Propagation:
         self.forced = False
 
     def remove(self, sink: Sink) -> None:
-        """Send a sink nothing any more."""
+        """Unregister a sink."""
         del self.sinks[sink]
         self._byte_sinks.pop(sink, None)
         self._list_sinks()
@@ -88,23 +88,23 @@ class Propagation:
         self._byte_sink = None if alone is None else self._byte_sinks.get(alone)
 
     def recount(self) -> None:
-        """Changes were counted, or taken off the count, that are not to be sent on."""
+        """Accept changes to the engine's dirty counter without propagating them."""
         self._dirty = self.node.engine.dirty
 
     def pass_on(self, client: Client, data: bytes) -> bool:
-        """A command on data has run, a request in the canonical form; send it on as it came.
+        """Try to propagate an executed data command as its raw, canonically encoded request.
 
         Args:
-            client: whose request it was.
-            data: its bytes.
+            client: The client that sent the request.
+            data: The request bytes.
 
         Returns:
-            Whether that was all there was to do. If not, nothing was done, and `command` has to.
+            Whether the command was handled. If not, the caller must use `command` instead.
         """
         take = self._byte_sink
         rewritten = client.rewritten is not None
         if take is None or rewritten or self._pending or self.depth or self.forced:
-            return False  # while the targets are others, a unit is open
+            return False  # non-default targets imply an open unit
         dirty = self._engine.dirty
         if dirty == self._dirty:
             client.write_offset = self.node.replication.history.offset
@@ -114,12 +114,12 @@ class Propagation:
         return True
 
     def command(self, client: Client, args: list[bytes]) -> None:
-        """A command has run."""
+        """Propagate an executed command, or queue it if a unit is open."""
         dirty = self.node.engine.dirty
         changed = dirty != self._dirty
         rewritten = client.rewritten
         if rewritten is None and not (self._pending or self.depth or self.forced):
-            # The common cases: it has changed nothing, or is to be sent on by itself, as it is.
+            # The common cases: nothing changed, or a single command propagates as is.
             if not changed:
                 return
             if self.targets == EVERYBODY and len(args) > 1:
@@ -130,7 +130,7 @@ class Propagation:
                 return
         self._dirty = dirty
         client.rewritten = None
-        # What a command asks for by itself is sent even if nothing changed: FLUSHALL on no data.
+        # An explicit rewrite propagates even if nothing changed, as for FLUSHALL without data.
         if (changed or self.forced or rewritten) and args[0].lower() != b"exec":
             commands = [args] if rewritten is None else rewritten
             self._pending += [(self.targets, client.db.index, words) for words in commands]
@@ -139,14 +139,14 @@ class Propagation:
             self.flush(together=args[0].lower() not in _AT_RANDOM)
 
     def deleted(self, db: Keyspace, key: bytes) -> None:
-        """A key was removed by the node itself: it expired or was evicted."""
+        """Queue a DEL for a key that expired or was evicted."""
         self._pending.append((EVERYBODY, db.index, [b"DEL", key]))
 
     def flush(self, *, together: bool = True) -> None:
-        """Hand over what is pending, if no unit is open.
+        """Send the pending commands to the sinks, unless a unit is open.
 
         Args:
-            together: it belongs together. What expired or was evicted does not.
+            together: Whether to send them as one atomic unit; False for expiry and eviction.
         """
         if not self._pending or self.depth:
             return

@@ -1,8 +1,8 @@
-"""Publish and subscribe: channels, patterns, shard channels (`src/pubsub.c` of Redis 7.0).
+"""Pub/sub: channels, patterns and shard channels (`src/pubsub.c` of Redis 7.0).
 
-Subscriptions are kept twice, at the client and here by channel, because a message must find its
-readers and a reader that leaves must find its channels. Everything a subscriber gets is a push: an
-array in RESP2, `>` in RESP3.
+Subscriptions are indexed both by client and by channel, because a message must find its subscribers
+and a disconnecting client must find its channels. Subscribers receive pushes: arrays in RESP2, `>`
+in RESP3.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ _HELP = (
 
 
 class PubSub:
-    """Who listens to what at one node."""
+    """The subscriptions of one node."""
 
     def __init__(self) -> None:
         self.channels: Readers = {}
@@ -41,14 +41,14 @@ class PubSub:
         self.shard_channels: Readers = {}
 
     def publish(self, channel: bytes, message: bytes) -> int:
-        """Send a message to a channel's subscribers and matching patterns; count the receivers."""
+        """Deliver a message to channel and pattern subscribers; return the number of receivers."""
         receivers = 0
         encoded = bulk(channel), bulk(message)
         for client in self.channels.get(channel, ()):
             client.send(push((_MESSAGE, *encoded), client.resp))
             receivers += 1
         if len(self._expressions) > 2 * len(self.patterns) + 100:
-            self._expressions.clear()  # most of them are of patterns that nobody listens to now
+            self._expressions.clear()  # most belong to patterns without subscribers
         for pattern, clients in self.patterns.items():
             expression = self._expressions.get(pattern)
             if expression is None:
@@ -61,14 +61,14 @@ class PubSub:
         return receivers
 
     def publish_shard(self, channel: bytes, message: bytes) -> int:
-        """Send a message to a shard channel's subscribers; count them."""
+        """Deliver a message to a shard channel; return the number of receivers."""
         clients = self.shard_channels.get(channel, ())
         for client in clients:
             client.send(push((_SMESSAGE, bulk(channel), bulk(message)), client.resp))
         return len(clients)
 
     def close_shard_channel(self, channel: bytes) -> None:
-        """End all subscriptions to a shard channel, and say so: it is another node's now."""
+        """Unsubscribe and notify all clients of a shard channel that moved to another node."""
         for client in list(self.shard_channels.get(channel, ())):
             del client.shard_channels[channel]
             _leave(self.shard_channels, channel, client)
@@ -76,7 +76,7 @@ class PubSub:
             client.refresh()
 
     def forget(self, client: Client) -> None:
-        """A client is gone or reset: it listens to nothing any more."""
+        """Remove all subscriptions of a client that disconnected or was reset."""
         for own, all_ in (
             (client.channels, self.channels),
             (client.patterns, self.patterns),
@@ -179,7 +179,7 @@ def pubsub_help(c: Client, args: list[bytes]) -> Reply:
 
 
 def leave_all(c: Client) -> None:
-    """Drop a client's subscriptions without a word, as RESET does."""
+    """Drop a client's subscriptions without confirmations, as RESET does."""
     c.node.pubsub.forget(c)
 
 
@@ -212,7 +212,7 @@ def _part(
 
 
 def _push(c: Client, messages: bytes) -> bytes:
-    """Confirmations are messages rather than replies: CLIENT REPLY OFF does not stop them."""
+    """Deliver confirmations as pushes, which CLIENT REPLY OFF does not suppress."""
     if c.reply_mode == "on":
         return messages
     c.send(messages)

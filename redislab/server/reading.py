@@ -1,8 +1,8 @@
-"""Timers for whoever judges others by a clock: what has come is read first.
+"""Timers that drain pending socket reads before a timeout fires.
 
-A program that was busy, stopped or starved of its processor finds two things at once: replies in
-its sockets, and timers that are long due. Event loops may run the timers first: uvloop always does,
-and asyncio does when a signal has ended its wait. Replies that have come would count as missing.
+A process that was busy, stopped or starved of CPU wakes up to both unread replies and overdue
+timers. The event loop may run the timers first: uvloop always does, and asyncio does when a signal
+interrupts its wait. Replies that have already arrived would then count as timed out.
 """
 
 from __future__ import annotations
@@ -12,16 +12,16 @@ from collections.abc import Callable
 from functools import partial
 from typing import Any, Final
 
-# A timer that goes off later than this tells of a program that was busy or stopped.
+# A timer that fires later than this indicates that the process was busy or stopped.
 _LATE_S: Final = 0.05
-# In the first turns of the loop sockets are read, in the others those have their turn who waited.
+# The first loop iterations read the sockets; the rest run the tasks that awaited the data.
 _TURNS: Final = 5
 
 
 def after_reading(
     loop: asyncio.AbstractEventLoop, call: Callable[[], object], turns: int = _TURNS
 ) -> None:
-    """Call something once everything that has come by now was read."""
+    """Run a callback after all data that has already arrived has been read."""
     if turns:
         loop.call_soon(after_reading, loop, call, turns - 1)
     else:
@@ -35,14 +35,14 @@ def call_later(
     timer: Callable[..., asyncio.TimerHandle] | None = None,
     **options: Any,
 ) -> asyncio.TimerHandle:
-    """`loop.call_later`; a call that comes late comes after what is to be read.
+    """Schedule a callback like `loop.call_later`, but drain pending reads first if it is late.
 
     Args:
-        loop: the loop.
-        seconds: how long to wait.
-        call: what is called then.
-        timer: what starts a timer; None is the loop's own `call_later`.
-        options: for that.
+        loop: The event loop.
+        seconds: The delay.
+        call: The callback.
+        timer: The function that starts the timer; defaults to the loop's `call_later`.
+        options: Keyword arguments for `timer`.
     """
     due = loop.time() + seconds
     handle: asyncio.TimerHandle
@@ -50,7 +50,7 @@ def call_later(
     def run() -> None:
         nonlocal handle
         mine = handle
-        del handle  # which holds this function: every timer would leave a cycle to the collector
+        del handle  # it refers to this closure, so every timer would leave a reference cycle
         if loop.time() - due < _LATE_S:
             call()
         else:

@@ -1,11 +1,11 @@
-"""One connection to a node: bytes in, commands run in order, bytes out.
+"""`Session`: the asyncio protocol that parses a client's requests, runs them and replies.
 
-This file is the hot path. A chunk from the socket is parsed as a whole, its commands are run one
-after the other, and their replies leave in one write: that is what makes pipelining pay, and a
-request costs two system calls at most. For a client in no special state (`Client.plain`) commands
-on data (`Node.quick_commands`) skip the questions that `dispatch` asks; they cannot change that
-state, so nothing is asked between them either. Every other request goes there. A client without a
-pipeline sends one such command at a time, and that is run without setting up the loop.
+This is the hot path. Each chunk from the socket is parsed at once, its commands run in order, and
+their replies go out in one write. That is why pipelining pays off, and why a request costs at most
+two system calls. For a client in no special state (`Client.plain`), data commands
+(`Node.quick_commands`) skip the checks in `dispatch`; they cannot change that state, so nothing is
+rechecked between them. All other requests go through `dispatch`. A single, unpipelined data command
+also skips the setup of the batch loop.
 
 Follows `readQueryFromClient` and `processInputBuffer` in `src/networking.c` of Redis 7.0.
 """
@@ -26,9 +26,9 @@ if TYPE_CHECKING:
     from redislab.server.commands import Entry
     from redislab.server.node import Node
 
-# So much of what a client has sent is looked at in one turn; then the others have theirs.
+# The input processed per loop iteration before other clients get a turn.
 TURN_BYTES = 64 * 1024
-# A client whose socket takes no more is looked at from here on (see Node.check_output).
+# Output buffer limits are checked above this much unsent data (see Node.check_output).
 SLOW_READER_BYTES = 16 * 1024
 
 
@@ -40,9 +40,9 @@ class Session(asyncio.Protocol):
         self.parser = RequestParser(node.config.proto_max_bulk_len)
         # Replies of the commands being run; None between chunks.
         self.out: list[bytes] | None = None
-        # The bytes of the first so many of them; counted only while there is a `maxmemory`.
+        # The size and number of those replies counted so far; only tracked under `maxmemory`.
         self.reply_bytes = self._replies_counted = 0
-        # Commands that came while the client was blocked or paused, and about how long they are.
+        # Commands received while the client was blocked or paused, and their approximate size.
         self.pending: list[list[bytes]] = []
         self.pending_bytes = 0
         self.waiting = False
@@ -51,7 +51,7 @@ class Session(asyncio.Protocol):
         self.has_ended = False
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """A client connected: refuse it, or give it an id."""
+        """Refuse the connection, or create its client."""
         self.transport = cast("asyncio.Transport", transport)
         self.client: Client | None = None
         refusal = self.node.refuses(self.transport)
@@ -63,16 +63,16 @@ class Session(asyncio.Protocol):
         self.client = self.node.admit(self)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """The connection is gone, by either side's doing."""
+        """Clean up after either side closes the connection."""
         if self.client is not None:
             self.node.forget(self.client)
             self.client = None
         self.pending.clear()
 
     def eof_received(self) -> bool:
-        """The client will send no more: answer what it asked, then close, as Redis does."""
+        """Reply to the outstanding requests and then close, as Redis does."""
         if self._is_put_off:
-            # Redis reads nothing while it stands still, and finds this after what was asked.
+            # A stalled Redis reads nothing, so it sees the EOF only after the requests.
             self.has_ended = True
             return True
         outbox = self.node.outbox
@@ -82,14 +82,14 @@ class Session(asyncio.Protocol):
         return True
 
     def data_received(self, data: bytes) -> None:
-        """What the client has sent, which may be much."""
+        """Process received data, splitting a large chunk across loop iterations."""
         args = self.parser.lone(data)
         if args is not None and self._run_alone(args, data):
             return
         if len(data) <= TURN_BYTES:
             self._take(data, args)
             return
-        cut = data.rfind(b"\r\n*", 0, TURN_BYTES) + 2  # before a request, if that can be
+        cut = data.rfind(b"\r\n*", 0, TURN_BYTES) + 2  # at a request boundary, if possible
         if cut < 2:
             cut = TURN_BYTES
         self._take(data[:cut])
@@ -98,7 +98,7 @@ class Session(asyncio.Protocol):
             self.node.loop.call_soon(self._next_turn, data[cut:])
 
     def _run_alone(self, args: list[bytes], data: bytes) -> bool:
-        """`_take` and `run` for one command on data; False if it needs them after all."""
+        """Run a single data command on the fast path; return False if it does not qualify."""
         client, node = self.client, self.node
         if client is None or not client.plain or self.waiting or self.broken is not None:
             return False
@@ -141,13 +141,13 @@ class Session(asyncio.Protocol):
         return True
 
     def _next_turn(self, data: bytes) -> None:
-        """Go on with what was left of a chunk when the turn was over."""
+        """Process the part of a chunk that was deferred to this loop iteration."""
         if self.client is not None and not self.transport.is_closing():
             self.transport.resume_reading()
             self.data_received(data)
 
     def _take(self, data: bytes, lone: list[bytes] | None = None) -> None:
-        """A chunk of requests; `lone` is its only one, if that has been read already."""
+        """Parse and run a chunk of requests; `single` is its only request, if already parsed."""
         client = self.client
         if client is None or self.broken is not None:
             return
@@ -171,11 +171,11 @@ class Session(asyncio.Protocol):
             self._run_rest()
 
     def run(self, commands: list[list[bytes]], canonical: bytes | None = None) -> None:
-        """Run commands in order and write their replies at once.
+        """Run commands in order and send their replies in one write.
 
         Args:
-            commands: the requests.
-            canonical: the bytes of the only one, where they are those that a replica would get.
+            commands: The parsed requests.
+            canonical: The raw bytes of a single request, if they can go to replicas unchanged.
         """
         client, node = self.client, self.node
         if client is None:
@@ -192,7 +192,7 @@ class Session(asyncio.Protocol):
             quick = node.bounded_commands if eviction.has_room_for(growth) else {}
         serves = node.serves_at_once
         pass_on = node.propagation.pass_on
-        # Calls of one command right after the other are counted together.
+        # Consecutive calls of the same command are counted together.
         counted: Entry | None = None
         calls = 0
         began = started = clock()
@@ -248,7 +248,7 @@ class Session(asyncio.Protocol):
             if self.waiting or client.close_after_reply:
                 self.pending += rest
                 break
-            # The command may have changed anything: ask again.
+            # The command may have changed any state, so recompute it.
             quick, propagating = node.quick_commands if client.plain else {}, engine.propagating
             if growth and client.plain and node.bounded_commands and args is not commands[-1]:
                 self._count_replies(client, out)
@@ -266,13 +266,13 @@ class Session(asyncio.Protocol):
         self.flush()
 
     def _count_replies(self, client: Client, out: list[bytes]) -> None:
-        """Let the replies of a pipeline so far count toward `maxmemory`."""
+        """Count the pipeline's replies so far toward `maxmemory`."""
         self.reply_bytes += sum(map(len, out[self._replies_counted :]))
         self._replies_counted = len(out)
         self.node.client_memory.changed[client] = None
 
     def flush(self) -> None:
-        """Write what the commands answered, and close if one of them asked for it."""
+        """Write the buffered replies, and close the connection if a command requested it."""
         out, self.out = self.out, None
         self.node.current = None
         if out:
@@ -283,14 +283,14 @@ class Session(asyncio.Protocol):
             self._end()
 
     def send(self, data: bytes) -> None:
-        """Send out of turn; among the replies if commands are being run."""
+        """Send out-of-band data; while commands are running, queue it among their replies."""
         if self.out is not None:
             self.out.append(data)
         elif data:
             self.write(data)
 
     def write(self, payload: bytes) -> None:
-        """Hand bytes to the transport, and mind the limit on what it may hold."""
+        """Write to the transport or the outbox, and enforce the output buffer limit."""
         node = self.node
         node.bytes_out += len(payload)
         node.writes += 1
@@ -302,7 +302,7 @@ class Session(asyncio.Protocol):
             node.check_output(self)
 
     def resume(self) -> None:
-        """Go on with what was pending when the client had to wait."""
+        """Run the commands that queued up while the client was blocked."""
         if self.waiting or self.client is None:
             return
         pending, self.pending = self.pending, []
@@ -315,12 +315,12 @@ class Session(asyncio.Protocol):
             self._end()
 
     def pause_writing(self) -> None:
-        """The client reads more slowly than it asks."""
+        """Mark the client as a slow reader and check its output buffer."""
         self.slow_reader = True
         self.node.check_output(self)
 
     def resume_writing(self) -> None:
-        """The client has caught up."""
+        """Clear the slow reader state once the client has caught up."""
         self.slow_reader = False
         if self.client is not None:
             self.client.soft_limit_since = None
@@ -328,18 +328,18 @@ class Session(asyncio.Protocol):
 
     @property
     def _is_put_off(self) -> bool:
-        """Whether the client waits for a node that stands still."""
+        """Whether the client is waiting for a sleeping or suspended node."""
         return self.client is not None and self.client.postponed and self.node.asleep
 
     def _end(self) -> None:
-        """Close the connection once what was said before has left."""
+        """Close the connection after all earlier output has been sent."""
         if self.node.outbox.holding:
             self.node.outbox.hold_end(self)
         else:
             self.transport.close()
 
     def _run_rest(self) -> None:
-        """Run what a restricted parser still holds, a command at a time, and mind the limit."""
+        """Run a restricted parser's buffered commands one by one; check the query buffer limit."""
         while self.client is not None and not self.waiting and self.broken is None:
             if self.client.close_after_reply:
                 return

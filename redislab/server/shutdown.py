@@ -1,9 +1,9 @@
-"""SHUTDOWN and the signals that ask for it: how a node ends in good order.
+"""Graceful shutdown, requested by SHUTDOWN or a signal.
 
-First the replicas may catch up (`shutdown-timeout`), with writes held back; then the append-only
-file is brought to the medium, and the data are saved if there are save points. If that fails the
-node does not end. Follows `shutdownCommand` in `src/db.c`, and `prepareForShutdown` and
-`finishShutdown` in `src/server.c` of Redis 7.0.
+First writes are paused while the replicas catch up (`shutdown-timeout`). Then the AOF is synced,
+and an RDB file is saved if there are save points. If that fails, the node keeps running. Follows
+`shutdownCommand` in `src/db.c`, and `prepareForShutdown` and `finishShutdown` in `src/server.c` of
+Redis 7.0.
 """
 
 from __future__ import annotations
@@ -30,13 +30,13 @@ _DENIED = "ERR SHUTDOWN without NOW or ABORT isn't allowed for DENY BLOCKING cli
 _FAILED = "ERR Errors trying to SHUTDOWN. Check logs."
 _PAUSE = "shutdown"
 _SIGNALS = ("SIGTERM", "SIGINT")
-_LOOK_S = 0.01  # between two looks at how far the replicas are
+_LOOK_S = 0.01  # between checks of the replicas' offsets
 _FOREVER_S = 1e9
 
 
 @command("shutdown")
 def shutdown(c: Client, args: list[bytes]) -> Reply:
-    """SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]: no reply, but for an error."""
+    """SHUTDOWN [NOSAVE | SAVE] [NOW] [FORCE] [ABORT]: a successful shutdown sends no reply."""
     words = {word.lower().decode("latin-1") for word in args[1:]}
     if not words <= _WORDS or {"nosave", "save"} <= words:
         raise syntax_error()
@@ -55,11 +55,11 @@ def shutdown(c: Client, args: list[bytes]) -> Reply:
 
 
 class Leaving:
-    """The end of one node.
+    """The shutdown procedure of one node.
 
     Attributes:
-        by_signal: a signal has asked for it.
-        before_bye: what is to be done last of all, just before the last line of the log.
+        by_signal: Whether a signal requested the shutdown.
+        exit_hooks: Callbacks that run just before the final log line.
     """
 
     def __init__(self, node: Node) -> None:
@@ -67,48 +67,48 @@ class Leaving:
         self.by_signal = False
         self.before_bye: list[Callable[[], None]] = []
         self._task: asyncio.Task[None] | None = None
-        self._signalled: list[str] | None = None  # the options of a signal that nobody has seen yet
+        self._signalled: list[str] | None = None  # the options of a pending signal
         self._waiting: dict[Client, Block] = {}
-        self._deadline: float | None = None  # on the loop's clock, while replicas are waited for
+        self._deadline: float | None = None  # loop time; set while waiting for replicas
 
     @property
     def milliseconds_left(self) -> int | None:
-        """How long it is still waited for replicas; None if it is not."""
+        """The time left to wait for replicas, or None if not waiting."""
         if self._deadline is None:
             return None
         return max(int((self._deadline - self.node.loop_time()) * 1000), 0)
 
     def asked_by(self, client: Client, options: Iterable[str]) -> Reply:
-        """A client asks for the end; it hears nothing more, unless that fails."""
+        """Start a shutdown and block the client, which gets a reply only if it fails."""
         block = Block((), 0, lambda _c, _key: None, b"")
         self._waiting[client] = block
         self.begin(options)
         return block
 
     def begin(self, options: Iterable[str]) -> None:
-        """End the node.
+        """Start the shutdown.
 
         Args:
-            options: words of SHUTDOWN: "save", "nosave", "now", "force".
+            options: SHUTDOWN options: "save", "nosave", "now", "force".
         """
         if self._task is None:
             self._task = self.node.loop.create_task(self._leave(frozenset(options)))
 
     def begin_soon(self, options: list[str]) -> None:
-        """A signal asks for the end: that is looked at with the next run of the cron."""
+        """Schedule a shutdown for the next cron run, after a signal."""
         self.by_signal = True
         self._signalled = options
         if self.node.persistence.loading.running:
-            self.cron()  # which does not run meanwhile
+            self.cron()  # the cron does not run during loading
 
     def cron(self) -> None:
-        """End the node if a signal has asked for that."""
+        """Start the shutdown if a signal requested one."""
         if self._signalled is not None:
             options, self._signalled = self._signalled, None
             self.begin(options)
 
     def abort(self) -> bool:
-        """Do not end after all; tell whether that is still possible."""
+        """Abort a pending shutdown; return whether that was possible."""
         if self._task is not None and self._deadline is not None:
             self._task.cancel()
         elif self._signalled is None:
@@ -118,7 +118,7 @@ class Leaving:
         return True
 
     def _stay(self) -> None:
-        """The node does not end: let everybody go on."""
+        """Cancel the shutdown: fail the waiting clients and unpause writes."""
         self._task = self._deadline = self._signalled = None
         self.by_signal = False
         waiting, self._waiting = self._waiting, {}
@@ -131,7 +131,7 @@ class Leaving:
     async def _leave(self, options: frozenset[str]) -> None:
         node = self.node
         if node.persistence.loading.running or not node.holds_data:
-            options = (options - {"save"}) | {"nosave"}  # what is there is half of the data at most
+            options = (options - {"save"}) | {"nosave"}  # the dataset is incomplete or absent
         node.log.warning("User requested shutdown...")
         if "now" not in options and node.config.shutdown_timeout and self._lagging():
             await self._wait_for_replicas()
@@ -156,7 +156,7 @@ class Leaving:
     # -- replicas ----------------------------------------------------------------------------------
 
     def _lagging(self) -> list[Replica]:
-        """The replicas that have not acknowledged everything."""
+        """Return the replicas that have not acknowledged the current offset."""
         replication = self.node.replication
         offset = replication.history.offset
         return [each for each in replication.masterside.replicas.values() if each.acked != offset]
@@ -189,7 +189,7 @@ class Leaving:
     # -- files -------------------------------------------------------------------------------------
 
     async def _finish(self, options: frozenset[str]) -> bool:
-        """Bring the data to the disk; tell whether the node may end."""
+        """Persist the data; return whether the node may exit."""
         node, persistence = self.node, self.node.persistence
         log, force = node.log, "force" in options
         if persistence.saving.running:
@@ -228,9 +228,9 @@ class Leaving:
 
 
 class Signals:
-    """SIGTERM and SIGINT end a node that is a program of its own; a second SIGINT at once.
+    """Signal handlers that shut down on SIGTERM or SIGINT; a second SIGINT exits immediately.
 
-    As Redis does, it outlives the terminal that it was started from.
+    As in Redis, SIGHUP is ignored, so the process outlives its terminal.
     """
 
     def __init__(self, node: Node, loop: asyncio.AbstractEventLoop) -> None:
@@ -238,7 +238,7 @@ class Signals:
         self.loop = loop
 
     def listen(self) -> None:
-        """Take the signals from here on."""
+        """Install the signal handlers."""
         ignore_signals("SIGHUP")
         on_signals(self.loop, {name: partial(self._received, name) for name in _SIGNALS})
 
@@ -261,7 +261,7 @@ class Signals:
         leaving.begin_soon(chosen.split())
 
     def _log(self, message: str) -> None:
-        """Write a line as Redis does where it cannot do more (`serverLogFromHandler`)."""
+        """Log a line in the format of Redis's signal handlers (`serverLogFromHandler`)."""
         environment = self.node.environment
         environment.log(
             f"{environment.process_id}:signal-handler ({int(environment.unix_time())}) {message}"

@@ -1,7 +1,7 @@
-"""SLOWLOG: commands that took long (`src/slowlog.c` of Redis 7.0).
+"""The slow log and the SLOWLOG command (`src/slowlog.c` of Redis 7.0).
 
-The session measures; it calls here only for a command that took at least
-`slowlog-log-slower-than` microseconds. Long requests are kept short: 32 words of 128 bytes.
+The session times commands, and reports only those that take at least `slowlog-log-slower-than`
+microseconds. Long requests are truncated to 32 arguments of 128 bytes each.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ _HELP = (
 
 @dataclass(frozen=True, slots=True)
 class SlowCommand:
-    """One entry: `started` in seconds since the epoch, the duration in microseconds."""
+    """A slow log entry; `started` is a Unix time in seconds."""
 
     id: int
     started: int
@@ -58,7 +58,7 @@ class SlowLog:
         self._next_id = 0
 
     def add(self, client: Client, entry: Entry, args: list[bytes], seconds: float) -> None:
-        """Note a command, if the configuration asks for one that took so long."""
+        """Log a command if it reached the configured threshold."""
         threshold = self.node.config.slowlog_log_slower_than
         microseconds = int(seconds * 1e6)
         if threshold < 0 or microseconds < threshold or "skip_slowlog" in entry.flags:
@@ -76,7 +76,7 @@ class SlowLog:
         self.trim()
 
     def trim(self) -> None:
-        """Keep to `slowlog-max-len`."""
+        """Drop the oldest entries beyond `slowlog-max-len`."""
         while len(self.entries) > self.node.config.slowlog_max_len:
             self.entries.pop()
 

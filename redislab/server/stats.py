@@ -1,8 +1,8 @@
-"""What a node counts about itself, and how it samples rates (`src/server.c` of Redis 7.0).
+"""Server statistics: counters, rates and memory usage (`src/server.c` of Redis 7.0).
 
-Rates are the mean of the last 16 samples, taken by the cron every 100 ms. Memory is a running
-count of what Redis 7.0 would use for the same keys and clients (`redislab.engine.ledger`); the
-figure of our own process is `used_memory_rss`.
+Rates are the mean of the last 16 samples, taken by the cron every 100 ms. Memory is a running count
+of what Redis 7.0 would use for the same keys and clients (`redislab.engine.ledger`); the real usage
+of the Python process is `used_memory_rss`.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ _TABLE_BYTES_PER_KEY = 32
 
 
 class Rate:
-    """Something that grows, as so much a second."""
+    """The per-second rate of a growing counter."""
 
     def __init__(self) -> None:
         self._samples: deque[float] = deque([0.0] * SAMPLES, SAMPLES)
@@ -54,10 +54,10 @@ class Stats:
     """The counters of one node.
 
     Attributes:
-        errors: how many error replies there were, by code.
-        lazyfreed_objects: how many keys were freed beside the commands; `lazyfree_pending_objects`
-            have yet to be.
-        stream_input, stream_output: of the bytes, those from a master and those to replicas.
+        errors: The number of error replies by error code.
+        lazyfreed_objects: The number of keys freed in the background; `lazyfree_pending_objects`
+            counts those still waiting.
+        stream_input, stream_output: Replication byte rates, from the master and to replicas.
     """
 
     def __init__(self, node: Node) -> None:
@@ -77,7 +77,7 @@ class Stats:
         self.reset()
 
     def reset(self) -> None:
-        """Set to zero what CONFIG RESETSTAT does."""
+        """Reset the counters that CONFIG RESETSTAT covers."""
         self.connections = self.rejected_connections = 0
         self.evicted_keys = self.evicted_clients = 0
         self._exceeded_s = 0.0
@@ -103,13 +103,13 @@ class Stats:
 
     @property
     def activity(self) -> int:
-        """A number that changes whenever commands may have run: they came from somewhere."""
+        """An I/O counter that changes whenever commands may have run."""
         node = self.node
         return node.reads + node.writes + node.replication.replicaside.bytes_in
 
     @property
     def commands(self) -> int:
-        """How many commands have run; there are many kinds, and an idle node counts none."""
+        """The total number of commands processed, recomputed only after activity."""
         activity = self.activity
         if activity != self._counted_at:
             self._counted_at = activity
@@ -117,7 +117,7 @@ class Stats:
         return self._commands
 
     def fold(self) -> None:
-        """Add up what was called, in one pass; the cron calls this when commands may have run."""
+        """Aggregate all command statistics; the cron calls this when commands may have run."""
         total = 0
         for entry in self.called:
             if entry.times:
@@ -126,7 +126,7 @@ class Stats:
         self._commands, self._counted_at = total, self.activity
 
     def sample(self) -> None:
-        """Take the samples of the rates; the cron calls this."""
+        """Sample the rates; the cron calls this."""
         now = self.node.loop_time()
         self.operations.sample(self.commands, now)
         from_master = self.node.replication.replicaside.bytes_in
@@ -139,21 +139,21 @@ class Stats:
     # -- memory --------------------------------------------------------------------------------
 
     def used_memory(self) -> int:
-        """The bytes that Redis would have allocated."""
+        """Return the bytes that Redis would have allocated."""
         return self._beside_data(self.client_bytes()) + self._memory.measure()
 
     def memory_for_limit(self) -> int:
-        """What is compared with `maxmemory` before a command; idle clients are not visited."""
+        """Return the usage to compare with `maxmemory`, without measuring idle clients again."""
         used = self._beside_data(self.node.client_memory.settle()) + self._memory.measure()
         self.peak_bytes = max(self.peak_bytes, used)
         return used - self._not_counted()
 
     def note_peak(self) -> None:
-        """Raise the peak to the memory in use."""
+        """Update the peak from the current memory usage."""
         self.peak_bytes = max(self.peak_bytes, self.used_memory())
 
     def follow_memory(self) -> None:
-        """Let the count and the peak catch up with the data by one step; the cron calls this."""
+        """Advance the incremental memory count and the peak by one step; the cron calls this."""
         self.node.client_memory.poll()
         self._catch_up(_CRON_KEYS)
 
@@ -168,9 +168,9 @@ class Stats:
             self._await_idle()
 
     def _await_idle(self) -> None:
-        """Take further steps between requests, so that INFO finds little left to measure.
+        """Take further steps between requests, so that INFO has little left to measure.
 
-        Idleness goes by traffic and not by CPU time, which keeps a simulation deterministic.
+        Idleness is based on traffic rather than CPU time, which keeps simulations deterministic.
         """
         if not self._awaits_idle:
             self._awaits_idle = True
@@ -199,24 +199,24 @@ class Stats:
 
     @property
     def current_eviction_exceeded_s(self) -> float:
-        """For how long memory has been above `maxmemory`; 0 if it is not."""
+        """How long memory has been above `maxmemory`; 0 if it is within the limit."""
         since = self._exceeded_since
         return 0.0 if since is None else self.node.loop_time() - since
 
     @property
     def eviction_exceeded_s(self) -> float:
-        """For how long memory was above `maxmemory` in all."""
+        """The total time that memory has been above `maxmemory`."""
         return self._exceeded_s + self.current_eviction_exceeded_s
 
     def _beside_data(self, client_bytes: int) -> int:
-        """The program, its clients and the replication stream."""
+        """Return the memory of the program itself, its clients and the replication buffer."""
         stream = self.node.replication.masterside.buffer_bytes
         return STARTUP_BYTES + _BUSY_BUFFER_BYTES + client_bytes + stream
 
     def _not_counted(self) -> int:
-        """What replicas have not taken, beyond the size of the backlog.
+        """Return the replication buffer bytes beyond the backlog size.
 
-        Evicting keys sends them more, so eviction would never end if this counted.
+        Evicting keys adds to that buffer, so eviction would never end if they counted.
         """
         kept = self.node.replication.masterside.buffer_bytes
         return max(kept - self.node.config.repl_backlog_size, 0) if kept else 0
@@ -229,15 +229,15 @@ class Stats:
         return used - self._not_counted() + size <= limit
 
     def overhead(self) -> int:
-        """The part of it that is not data: all of `_beside_data`, and the tables of keys."""
+        """Return the memory overhead: `_non_data_bytes` plus the keyspace hash tables."""
         keys = sum(len(db) + len(db.expires) for db in self.node.engine.databases)
         return self._beside_data(self.client_bytes()) + _TABLE_BYTES_PER_KEY * keys
 
     def client_bytes(self) -> int:
-        """What the clients hold: the sum of `tot-mem` in CLIENT LIST, replicas aside."""
+        """Return the client memory: the sum of `tot-mem` in CLIENT LIST, excluding replicas."""
         return self.node.client_memory.recount()
 
     @property
     def startup_bytes(self) -> int:
-        """What a node takes without data and clients."""
+        """The memory usage of a node without data or clients."""
         return STARTUP_BYTES

@@ -1,6 +1,6 @@
 """XGROUP HELP and XINFO HELP (`src/t_stream.c` of Redis 7.0).
 
-The commands themselves are the engine's; how a help is laid out is known to the server only.
+The engine implements the other subcommands, but only the server knows the HELP format.
 """
 
 from __future__ import annotations

@@ -1,10 +1,10 @@
-"""TLS: what a node shows, asks for and speaks on its encrypted connections.
+"""TLS configuration: certificates, peer verification and protocol versions.
 
-There are three kinds of them. Clients come in on `tls-port`; other nodes of a cluster on its bus,
-and they always have to show a certificate; and the node itself goes out to its master, to other
-nodes and to the target of a MIGRATE. Everything comes from the directives `tls-*`, and a change of
-one holds for the connections that begin after it. Follows `src/tls.c` of Redis 7.0, but that what
-Python cannot set (`tls-ciphersuites`, the cache of sessions) is left to OpenSSL.
+There are three kinds of connections: clients on `tls-port`; incoming cluster bus links, which must
+always present a certificate; and outgoing connections to the master, other cluster nodes and
+MIGRATE targets. All settings come from the `tls-*` directives, and a change applies to new
+connections. Follows `src/tls.c` of Redis 7.0, except that settings Python cannot control
+(`tls-ciphersuites`, the session cache) keep their OpenSSL defaults.
 """
 
 from __future__ import annotations
@@ -49,12 +49,12 @@ _USUAL_PROTOCOLS = "tlsv1.2 tlsv1.3"
 
 
 class TlsError(Exception):
-    """The directives make no sense together, or a file does not; the text is for the log."""
+    """Invalid TLS directives or files; the message is written to the log."""
 
 
 @dataclass(frozen=True, slots=True)
 class Contexts:
-    """What OpenSSL needs to know for each kind of connection."""
+    """The SSL context for each kind of connection."""
 
     clients: ssl.SSLContext
     nodes: ssl.SSLContext
@@ -65,11 +65,11 @@ MakeContexts = Callable[["Config"], Contexts]
 
 
 class Tls:
-    """The encryption of one node.
+    """The TLS state of one node.
 
     Attributes:
-        contexts: those that new connections get; None while no directive asks for TLS.
-        changed: called after new ones were made.
+        contexts: The contexts for new connections; None until a directive enables TLS.
+        changed: Callbacks that run after the contexts are rebuilt.
     """
 
     def __init__(self, node: Node) -> None:
@@ -80,17 +80,17 @@ class Tls:
             node.config.on_change(name, self._follow)
 
     def start(self) -> None:
-        """Read the certificates.
+        """Load the certificates.
 
         Raises:
-            ExitError: that cannot be done.
+            ExitError: TLS cannot be configured.
         """
         if not self._configure():
             self.node.log.warning("Failed to configure TLS. Check logs for more info.")
             raise ExitError(1)
 
     def outgoing(self, *, wanted: bool) -> ssl.SSLContext | None:
-        """For a connection that this node makes; None for one that is not encrypted."""
+        """Return the context for an outgoing connection, or None for plaintext."""
         return self.contexts.outgoing if wanted and self.contexts is not None else None
 
     def _configure(self) -> bool:
@@ -108,7 +108,7 @@ class Tls:
         return True
 
     def _follow(self) -> None:
-        """CONFIG SET has changed a directive."""
+        """Rebuild the contexts after CONFIG SET changes a TLS directive."""
         if not self._configure():
             raise RefusedError("Unable to update TLS configuration. Check server logs.")
         for call in self.changed:
@@ -119,10 +119,10 @@ class Tls:
 
 
 def make_contexts(config: Config) -> Contexts:
-    """Read the certificates and keys that the directives name.
+    """Build the SSL contexts from the configured certificates and keys.
 
     Raises:
-        TlsError: something is missing or wrong.
+        TlsError: A directive or file is missing or invalid.
     """
     if not config.tls_cert_file:
         raise TlsError("No tls-cert-file configured!")
@@ -144,13 +144,13 @@ def make_contexts(config: Config) -> Contexts:
 
 
 def _context(config: Config, side: ssl._SSLMethod) -> ssl.SSLContext:
-    """A context that wants to see a certificate from the other end."""
+    """Create a context that requires a certificate from the peer."""
     context = ssl.SSLContext(side)
     context.check_hostname = False
     context.verify_mode = ssl.CERT_REQUIRED
     unwanted = _unwanted(config.tls_protocols or _USUAL_PROTOCOLS)
     with warnings.catch_warnings():
-        # Python would have a range of versions, but a configuration may leave one out of it.
+        # Python prefers a version range, but the configuration may skip a version.
         warnings.simplefilter("ignore", DeprecationWarning)
         context.minimum_version = ssl.TLSVersion.MINIMUM_SUPPORTED
         context.options |= unwanted
@@ -185,7 +185,7 @@ def _context(config: Config, side: ssl._SSLMethod) -> ssl.SSLContext:
 
 
 def _show(context: ssl.SSLContext, config: Config, *, own: bool) -> None:
-    """Load the certificate that is shown; there may be one of its own for outgoing connections."""
+    """Load the node's certificate, or its client certificate for outgoing connections if set."""
     certificate, key = config.tls_cert_file, config.tls_key_file
     password = config.tls_key_file_pass
     if own and config.tls_client_cert_file and config.tls_client_key_file:
@@ -205,7 +205,7 @@ def _path(config: Config, path: str) -> str | None:
 
 
 def _unwanted(words: str) -> int:
-    """What keeps OpenSSL from the versions that are not named."""
+    """Return the OpenSSL options that disable all protocol versions not listed."""
     wanted = words.lower().split()
     if not set(wanted) <= set(_PROTOCOLS):
         raise TlsError(

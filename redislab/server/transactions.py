@@ -1,8 +1,8 @@
-"""MULTI, EXEC, DISCARD, WATCH, UNWATCH (`src/multi.c` of Redis 7.0).
+"""Transactions: MULTI, EXEC, DISCARD, WATCH and UNWATCH (`src/multi.c` of Redis 7.0).
 
-Queueing happens in `dispatch`: between MULTI and EXEC a command that passes the gates is kept. A
-watched key spoils the transaction of its watchers when it changes, which `Watches` hears of as an
-observer of the engine, and when it has expired by the time of EXEC.
+`dispatch` queues the commands that pass its checks between MULTI and EXEC. A transaction aborts if
+a watched key changes, which `Watches` observes through the engine, or if the key has expired by the
+time of EXEC.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _ACL_CHANGED = (
     "call. This command is no longer allowed for the following reason: "
 )
 _MAY_WAIT = frozenset({"eval", "eval_ro", "evalsha", "evalsha_ro", "fcall", "fcall_ro", "migrate"})
-# The modes of CLIENT REPLY in which nothing is answered.
+# The CLIENT REPLY modes that suppress replies.
 _SILENT = frozenset({"off", "skip"})
 _REASONS = {
     users.DENIED_COMMAND: "no permission to execute the command or subcommand",
@@ -36,7 +36,7 @@ _REASONS = {
 
 
 class Watches:
-    """The watched keys of one node, and who watches them."""
+    """The watched keys of one node and the clients that watch them."""
 
     def __init__(self, node: Node) -> None:
         self.node = node
@@ -53,7 +53,7 @@ class Watches:
         client.watched[at] = _is_expired(client.db, key)
 
     def forget(self, client: Client) -> None:
-        """A client watches nothing any more."""
+        """Unwatch all keys of a client."""
         if not client.watched:
             return
         for at in client.watched:
@@ -66,11 +66,11 @@ class Watches:
             self.node.engine.observers.remove(self.on_change)
 
     def on_change(self, db: Keyspace, event: bytes, key: bytes) -> None:
-        """A key has changed: the transactions of those who watch it are off."""
+        """Mark the transactions that watch a changed key as dirty."""
         clients = list(self.watchers.get((db.index, key), ()))
         if event == REPLACED and clients and (key not in db.values or _is_expired(db, key)):
-            # A whole database is replaced, and to its clients there was no such key: EXEC will
-            # see whether there is one then.
+            # The whole database is being replaced, and the key did not logically exist. EXEC checks
+            # whether it exists afterward.
             for client in clients:
                 client.watched[db.index, key] = True
             return
@@ -83,7 +83,7 @@ class Watches:
             self.forget(client)
 
     def expired(self, client: Client) -> bool:
-        """Whether a key has expired, or come to life, since the client began to watch it."""
+        """Return whether a watched key has expired or appeared since WATCH."""
         for (index, key), was_stale in client.watched.items():
             db = self.node.engine.databases[index]
             stale = _is_expired(db, key)
@@ -113,7 +113,7 @@ def discard_(c: Client, args: list[bytes]) -> Reply:
 
 @command("exec")
 def exec_(c: Client, args: list[bytes]) -> Reply:
-    """EXEC: run what was queued, or tell why not."""
+    """EXEC: run the queued commands, unless the transaction failed or a watched key changed."""
     if c.multi is None:
         raise CommandError("ERR EXEC without MULTI")
     if c.node.watches.expired(c):
@@ -132,15 +132,15 @@ def exec_(c: Client, args: list[bytes]) -> Reply:
 
 
 def _run_all(c: Client, queued: list[tuple[Entry, list[bytes]]]) -> bytes:
-    """Run what was queued; the reply of EXEC.
+    """Run the queued commands and return the reply of EXEC.
 
-    It is made of pieces, and each counts for itself: once a command was CLIENT REPLY OFF, or has
-    killed its own client, those after it run and are not heard.
+    The reply mode applies to each element: after CLIENT REPLY OFF, or a command that kills its own
+    client, the remaining commands still run but their replies are dropped.
     """
     node = c.node
     session, itself = c.session, c.executing
     parts = [] if c.reply_mode in _SILENT else [b"*%d\r\n" % len(queued)]
-    # What the commands send to this client on the way (SUBSCRIBE aside) belongs among the replies.
+    # Out-of-band output for this client (other than SUBSCRIBE) goes among the replies.
     outer = None if session is None else session.out
     if session is not None:
         session.out = parts
@@ -164,7 +164,7 @@ def _run_all(c: Client, queued: list[tuple[Entry, list[bytes]]]) -> bytes:
     heard = b"".join(parts)
     if c.reply_mode == "on":
         return heard
-    # The reply of EXEC is about to be left out, but what was heard before the mode changed is not.
+    # The reply of EXEC will be suppressed, so send the part from before the mode changed.
     c.send(heard)
     return b""
 
@@ -189,7 +189,7 @@ def unwatch(c: Client, args: list[bytes]) -> Reply:
 
 
 def discard(c: Client) -> None:
-    """Forget a transaction and its watched keys."""
+    """Discard a transaction and unwatch its keys."""
     c.multi, c.multi_bytes = None, 0
     c.multi_failed = c.dirty_watch = False
     c.node.watches.forget(c)
@@ -197,7 +197,7 @@ def discard(c: Client) -> None:
 
 
 def _run(c: Client, entry: Entry, words: list[bytes]) -> Reply:
-    """Run one queued command; its permission is asked again, for rules may have changed."""
+    """Run one queued command, rechecking permissions because ACL rules may have changed."""
     if not c.user.plain:
         reason, position = c.user.check(entry.fact, words)
         if reason != users.ALLOWED:

@@ -1,7 +1,7 @@
-"""A lab of one simulated node whose disk is made to fail, and what is promised then.
+"""A crash test harness: one simulated node with a faulty disk, and its durability checks.
 
-Every write appends to one list, so what survives a crash is a prefix of what was done exactly if
-the list is a prefix of what its clients were told.
+Every write appends to one list, so the surviving data is a prefix of the history exactly if the
+list is a prefix of the acknowledged items.
 """
 
 from __future__ import annotations
@@ -21,12 +21,12 @@ LOG = "log"
 
 
 class CrashLab:
-    """A node, a client, and the items of the list whose writing was acknowledged, with the times.
+    """A node and a client, with a record of which list items were sent and acknowledged.
 
     Attributes:
-        acked: items by their place in the list, and when they were acknowledged.
-        asked: items that were sent, acknowledged or not.
-        numbers: to name items with.
+        acked: The acknowledged items and their times, by list index.
+        sent: All items that were sent, acknowledged or not.
+        numbers: A counter for naming items.
     """
 
     def __init__(self, config: Mapping[str, str], seed: int = 0) -> None:
@@ -37,13 +37,13 @@ class CrashLab:
         self.client = self._client()
 
     def _client(self) -> redis.Redis:
-        retry = Retry(NoBackoff(), 0)  # what was sent twice would be done twice
+        retry = Retry(NoBackoff(), 0)  # a retry would append twice
         return self.lab.client(socket_timeout=5, decode_responses=True, retry=retry)
 
     def push(self, *items: str) -> bool:
-        """Append items, one command each, in one transaction if they are several; whether it went.
+        """Append items, in a transaction if there are several; return whether that succeeded.
 
-        A node that refuses, or dies of it, is no error here.
+        A rejected write or a crashed node returns False instead of raising.
         """
         self.asked |= dict.fromkeys(items)
         try:
@@ -61,7 +61,7 @@ class CrashLab:
         return True
 
     def restart(self) -> list[str] | None:
-        """Start the node on its disk; the list as it is now, None if it refuses to start."""
+        """Restart the node with a healthy disk; return the list, or None if startup fails."""
         self.lab.disk().faults.clear()
         self.lab.disk().capacity_bytes = None
         try:
@@ -73,7 +73,7 @@ class CrashLab:
         return items
 
     def start_on(self, files: Mapping[str, bytes]) -> list[str] | None:
-        """Start the node on these files and no others; see `restart`."""
+        """Restart the node with only these data files; see `restart`."""
         self.lab.kill()
         disk = self.lab.disk()
         settings = {path: data for path, data in disk.files().items() if path.endswith(".conf")}
@@ -83,11 +83,11 @@ class CrashLab:
         return self.restart()
 
     def check(self, found: list[str], promised: int) -> None:
-        """That a list is a prefix of what was done, and has at least what was promised.
+        """Assert that a list is a prefix of the history and has all durable items.
 
         Args:
-            found: the list.
-            promised: how many of its items must be there.
+            found: The list after recovery.
+            promised: The minimum number of items that must survive.
         """
         for place, item in enumerate(found):
             told = self.acked.get(place)
@@ -95,7 +95,7 @@ class CrashLab:
             assert item in self.asked, f"nobody wrote {item}"
         assert len(set(found)) == len(found), "something was done twice"
         assert len(found) >= promised, f"{promised} were promised, {len(found)} are there"
-        # Of a transaction there is all or nothing: its items are called 7.0, 7.1, 7.2.
+        # A transaction is all or nothing; its items are named like 7.0, 7.1, 7.2.
         parts: dict[str, list[str]] = {}
         for item in self.asked:
             if "." in item:
@@ -105,12 +105,12 @@ class CrashLab:
             assert len(there.intersection(whole)) in {0, len(whole)}, whole
 
     def forget_what_is_lost(self, found: list[str]) -> None:
-        """From now on these items are what was done."""
+        """Make these items the history that later checks compare against."""
         self.acked = {place: (item, self.lab.now) for place, item in enumerate(found)}
         self.asked = dict.fromkeys(found)
 
     def acked_before(self, time: float) -> int:
-        """How many items of the list were acknowledged by then, those before them counted too."""
+        """Return the length of the list up to the last item acknowledged by `time`."""
         return max((place + 1 for place, (_, at) in self.acked.items() if at <= time), default=0)
 
     def close(self) -> None:

@@ -1,4 +1,4 @@
-"""A data set with everything in it, made by commands; and what can be asked of it."""
+"""A test dataset with every type and encoding, and queries for comparing it across servers."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ LIBRARY = (
 
 
 def fill(wire: Wire) -> None:
-    """Every type in every encoding, several databases, expiry, scripts, transactions."""
+    """Write every type and encoding, plus several databases, expiries, scripts and transactions."""
 
     def call(*words: object) -> None:
         encoded = [w if isinstance(w, bytes) else str(w).encode() for w in words]
@@ -83,9 +83,9 @@ _RADIX = re.compile(r"b'radix-tree-(?:keys|nodes)', items=None\), Reply\(kind=':
 
 
 def looks(wire: Wire) -> list[str]:
-    """What digests do not tell: encodings, expiry, groups, functions.
+    """Return the state that digests miss: encodings, expiries, stream groups and functions.
 
-    Without what differs from one moment, or one implementation, to the next.
+    Values that vary over time or between implementations are removed.
     """
 
     def call(*words: object) -> str:

@@ -1,9 +1,10 @@
-"""Data of every kind for servers other than 7.0, and what has to be read of them afterwards.
+r"""A dataset for testing RDB files from servers other than Redis 7.0, and its expected reads.
 
-Also a program: it starts a server and keeps the RDB file that it saves. The files in `files/` were
-made so, each by the server that its name tells:
+Run as a program, it starts a server and keeps the RDB file that it saves. Each file in `files/` was
+generated this way by the server in its name:
 
-    python -m tests.persistence.later /usr/bin/valkey-server tests/persistence/files/valkey-9.1.rdb
+    python -m tests.persistence.other_versions \
+        /usr/bin/valkey-server tests/persistence/files/valkey-9.1.rdb
 """
 
 from __future__ import annotations
@@ -21,7 +22,7 @@ LIBRARY = "#!lua name=mine\nredis.register_function('answer', function() return 
 AT_MS = 4_102_444_800_000  # the year 2100
 LONG = "compressible " * 50
 FEW = [f"m{n}" for n in range(5)]
-MANY = [f"m{n}" for n in range(140)]  # more than are packed in one piece
+MANY = [f"m{n}" for n in range(140)]  # too many for a listpack
 NUMBERS = list(range(40))
 
 FUNCTIONS = (("FUNCTION", "LOAD", LIBRARY),)  # from 7.0 on
@@ -90,7 +91,7 @@ READS: tuple[tuple[tuple[object, ...], Any], ...] = (
 
 
 def plain(reply: Reply) -> Any:
-    """A reply as a plain value; errors as text."""
+    """Convert a reply to a plain Python value; errors become `str`."""
     if reply.items is not None:
         return [plain(item) for item in reply.items]
     if reply.is_error:
@@ -99,7 +100,7 @@ def plain(reply: Reply) -> Any:
 
 
 def ask(wire: Wire, words: tuple[object, ...]) -> Any:
-    """What a server replies, as a plain value."""
+    """Run a command and return its reply as a plain value."""
     return plain(wire.call(*(str(word).encode() for word in words)))
 
 
@@ -111,7 +112,7 @@ def fill(wire: Wire, *, functions: bool = True) -> None:
 
 
 def make(program: str, target: Path) -> None:
-    """Have a server save a file of the data."""
+    """Start a server, write the dataset, and copy its RDB file to `target`."""
     port = free_port()
     with tempfile.TemporaryDirectory() as folder:
         argv = [program, "--port", str(port), "--save", "", "--dir", folder]

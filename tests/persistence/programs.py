@@ -1,6 +1,6 @@
-"""Servers with a folder of their own, real ones and ours: started, ended, and started again.
+"""Start, stop and restart redislab or real Redis as a process with its own data directory.
 
-Each runs as a process in its folder, so that what it writes is there for the other kind to read.
+Either kind of server can then read the files that the other one wrote.
 """
 
 from __future__ import annotations
@@ -26,14 +26,14 @@ from tests.servers import HOST, Wire, free_port
 Kind = Literal["ours", "real"]
 KINDS: tuple[Kind, ...] = ("ours", "real")
 START_TIMEOUT_S = 60.0  # on a busy machine
-# A child process of Redis that is ended says so in several pieces, and lines of its parent may come
-# in between them.
+# A killed Redis child writes its last log line in pieces, which its parent's lines may interleave
+# with.
 _LAST_WORDS = re.compile(r"^\d+:signal-handler \((?:\d+\) )?(?=\d+:[A-Z] )", re.MULTILINE)
 _LINE = re.compile(r"^\d+:([A-Z]) \d+ \w+ \d+ \d\d:\d\d:\d\d\.\d{3} ([.\-*#]) (.*)$")
 
 
 def program(name: str) -> str:
-    """The path of a real program; the test is skipped where it is missing."""
+    """Return the path of an installed program, or skip the test if it is missing."""
     path = shutil.which(name)
     if path is None:
         pytest.skip(f"{name} is not installed (Debian packages redis-server, redis-tools)")
@@ -42,7 +42,7 @@ def program(name: str) -> str:
 
 @dataclass(frozen=True)
 class Address:
-    """What `Wire` wants to know."""
+    """The host and port that `Wire` needs."""
 
     port: int
     host: str = HOST
@@ -50,10 +50,10 @@ class Address:
 
 @dataclass
 class Server:
-    """One server and its folder.
+    """A server process and its data directory.
 
     Attributes:
-        options: what it is started with, beside its port and its folder.
+        options: Command-line options besides the port and the directory.
     """
 
     kind: Kind
@@ -80,7 +80,7 @@ class Server:
         return self.process
 
     def start(self) -> Server:
-        """Start it and wait until it serves."""
+        """Start the server and wait until it answers PING."""
         process = self.launch()
         deadline = time.monotonic() + START_TIMEOUT_S * PATIENCE
         while time.monotonic() < deadline and process.poll() is None:
@@ -93,7 +93,7 @@ class Server:
         pytest.fail(f"{self.kind} did not start (exit code {code}):\n{self.log()}")
 
     def refusal(self) -> int:
-        """Start it and wait until it ends by itself: its exit code."""
+        """Start the server, wait for it to exit by itself, and return its exit code."""
         process = self.launch()
         try:
             return process.wait(START_TIMEOUT_S)
@@ -102,13 +102,13 @@ class Server:
             pytest.fail(f"{self.kind} did not end:\n{self.log()}")
 
     def stop(self, number: int = signal.SIGTERM) -> int:
-        """End it in good order; its exit code."""
+        """Stop the server gracefully with a signal and return its exit code."""
         assert self.process is not None
         self.process.send_signal(number)
         return self.process.wait(START_TIMEOUT_S)
 
     def kill(self) -> None:
-        """kill -9."""
+        """Kill the server with SIGKILL."""
         if self.process is not None and self.process.poll() is None:
             self.process.kill()
             self.process.wait()
@@ -117,12 +117,12 @@ class Server:
         return Wire(Address(self.port), timeout_s=timeout_s)  # type: ignore[arg-type]
 
     def call(self, *words: str | bytes) -> Reply:
-        """Send one request on a connection of its own."""
+        """Send one request on a new connection."""
         with self.wire() as wire:
             return wire.call(*(w if isinstance(w, bytes) else w.encode() for w in words))
 
     def text(self, *words: str | bytes) -> str:
-        """The text of a reply."""
+        """Send one request and return the text of its reply."""
         return (self.call(*words).text or b"").decode("utf-8", "replace")
 
     def info(self, name: str) -> str:
@@ -158,7 +158,7 @@ class Server:
 
 @contextlib.contextmanager
 def server(kind: Kind, folder: Path, *options: str) -> Iterator[Server]:
-    """A server that is not started yet, and is gone when the block ends."""
+    """Yield a server that is not started yet, and kill it when the block ends."""
     folder.mkdir(parents=True, exist_ok=True)
     made = Server(kind, folder, list(options))
     try:

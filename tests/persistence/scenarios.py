@@ -1,7 +1,7 @@
-"""What is done to both kinds of server, and what comes of it in comparable form.
+"""Helpers that run a scenario on redislab and on real Redis and normalize the results.
 
-A scenario is a generator that is given a `Server` and yields whatever should be the same in both:
-replies, fields of INFO, names of files. Their logs are compared too, with every number replaced.
+A scenario is a generator that takes a `Server` and yields whatever must match on both: replies,
+INFO fields, file names. The logs are compared too, with all numbers masked.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from tests.persistence.programs import Server, server
 Scenario = Callable[[Server], Iterator[object]]
 
 _NUMBER = re.compile(r"\d+(?:\.\d+)?")
-# What only Redis says: of its child process, of the machine that it runs on.
+# Log lines that are not compared: those about the child process and the host machine.
 _REDIS_ONLY = (
     "Fork CoW",
     "in child, exiting now",
@@ -39,7 +39,7 @@ _REDIS_ONLY = (
 def run(
     kind: str, folder: Path, scenario: Scenario, *options: str
 ) -> tuple[list[object], list[str]]:
-    """What a scenario yields on one kind of server, and the server's log."""
+    """Run a scenario on one kind of server; return its results and the server's log."""
     with server(kind, folder, *options) as one:  # type: ignore[arg-type]
         found = [plain(each) for each in scenario(one)]
         one.kill()
@@ -47,12 +47,12 @@ def run(
 
 
 def plain(value: object) -> object:
-    """A value without what differs from run to run."""
+    """Reduce a reply to its text; return other values unchanged."""
     return getattr(value, "text", None) if hasattr(value, "kind") else value
 
 
 def log_lines(one: Server) -> list[str]:
-    """The log's lines in their order, without numbers and without what only Redis says."""
+    """Return the log lines with numbers masked and Redis-only lines removed."""
     lines = []
     for line in one.lines():
         if line and not line.startswith((" ", "_", ".", "`")) and "=" * 4 not in line[:8]:

@@ -1,4 +1,4 @@
-"""What one server writes the other reads, and Redis's own checkers find nothing wrong with."""
+"""redislab and Redis load each other's files, and Redis's checkers accept redislab's files."""
 
 from __future__ import annotations
 
@@ -25,7 +25,7 @@ REWRITTEN = {"rdb base", "command base"}
 
 
 def write(kind: Kind, folder: Path, form: str) -> tuple[str, list[str]]:
-    """Let a server write its files and end; its digest and looks."""
+    """Have a server write its files and exit; return its digest and dataset description."""
     with server(kind, folder, *FORMS[form]) as writer:
         writer.start()
         with writer.wire() as wire:
@@ -57,7 +57,7 @@ def test_all_data_come_back(writer: Kind, reader: Kind, form: str, tmp_path: Pat
         found_digest, found = look(again)
         assert found == seen
         assert found_digest == digest
-        # It goes on where the other one stopped: what it writes now is read by the first again.
+        # The reader continues with the same files, and the writer must load its changes too.
         again.call("SET", "more", "data")
         digest = again.digest()
         assert again.stop() == 0

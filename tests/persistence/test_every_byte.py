@@ -1,4 +1,4 @@
-"""A crash at any byte: every file cut at every byte, and what the node makes of it."""
+"""Crash recovery tests that truncate every persistence file at every byte."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ MANIFEST = "appendonlydir/appendonly.aof.manifest"
 
 
 def written(crash: CrashLab, form: str, count: int) -> dict[str, bytes]:
-    """Let the node write, in two parts with a rewrite between them; its files."""
+    """Write items before and after a rewrite, or before a save; return the node's files."""
     for number in range(count):
         crash.push(str(number))
     if form == "rdb":
@@ -50,9 +50,9 @@ def cuts(files: Mapping[str, bytes]) -> Iterator[tuple[str, int]]:
 
 
 def is_whole_to_redis(name: str, data: bytes, size: int) -> bool:
-    """Cuts that no server can see: no base at all, or fewer commands, or fewer lines.
+    """Return whether a truncated base or manifest still looks complete to any server.
 
-    No crash leaves any of these, for such files get their names when they are whole.
+    A crash cannot cause this, because these files are renamed into place only when complete.
     """
     if name.endswith(".manifest"):
         return data[:size].endswith(b"\n")
@@ -79,7 +79,7 @@ def test_each_file_cut_at_each_byte(form: str) -> None:
                 assert is_whole_to_redis(name, files[name], size), f"half of {name} was taken"
                 continue
             crash.check(found, 6)
-            # It goes on from there, and what it writes now is there at the next start as well.
+            # Writes after the recovery must survive the next restart too.
             assert crash.push(f"after {size}")
             crash.lab.kill()
             assert crash.restart() == [*found, f"after {size}"]
@@ -88,7 +88,7 @@ def test_each_file_cut_at_each_byte(form: str) -> None:
     if form == "rdb":
         assert outcomes == {("dump.rdb", False): len(files["dump.rdb"])}
     elif form == "strict":
-        assert increment == [9]  # where a command ends, but not within the transaction
+        assert increment == [9]  # command boundaries, except those inside the transaction
     else:
         ((name, data),) = ((n, d) for n, d in files.items() if n.endswith("incr.aof"))
         assert increment == [len(data)], name

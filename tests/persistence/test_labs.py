@@ -1,4 +1,4 @@
-"""A restarted node finds its data, in all three worlds, as its configuration says."""
+"""A restarted node recovers its data as configured, in all three worlds."""
 
 from __future__ import annotations
 
@@ -144,7 +144,7 @@ def test_nodes_that_stop_while_they_write_leave_nothing_running() -> None:
 def test_without_a_word_a_server_saves_in_its_working_directory(kind: Kind, tmp_path: Path) -> None:
     with server(kind, tmp_path) as one:
         one.start()
-        assert one.text("CONFIG", "GET", "save") == ""  # of an array
+        assert one.text("CONFIG", "GET", "save") == ""  # an array reply has no text
         assert one.info("rdb_changes_since_last_save") == "0"
         one.call("SET", "a", "1")
         assert one.stop(signal.SIGTERM) == 0

@@ -1,4 +1,4 @@
-"""Files and payloads of other servers than 7.0: the data in them, and what is refused."""
+"""Tests of loading RDB files and DUMP payloads from servers other than Redis 7.0."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ NAMES = ("redis-6.2", "redis-8.2", "valkey-8.1", "valkey-9.1")
 
 
 def loaded(data: bytes) -> tuple[TestCaller, RdbLoader]:
-    """An engine with the data of a file, and what has loaded it."""
+    """Load an RDB file into a new engine; return its caller and the loader."""
     caller = TestCaller()
     loader = RdbLoader(caller.engine, keep_expired=True)
     loader.feed(data)
@@ -31,7 +31,7 @@ def loaded(data: bytes) -> tuple[TestCaller, RdbLoader]:
 
 
 def ask(caller: TestCaller, words: tuple[object, ...]) -> Any:
-    """What a command replies, as a plain value."""
+    """Run a command and return its reply as a plain value."""
     if words[0] == "SELECT":
         caller.db = caller.engine.databases[int(str(words[1]))]
         return b"OK"
@@ -50,21 +50,20 @@ def test_all_data_are_read(name: str) -> None:
     caller, loader = loaded(data)
     assert [(words, ask(caller, words)) for words, _ in READS] == list(READS)
     assert loader.libraries == ([] if name == "redis-6.2" else [LIBRARY.encode()])
-    # What is written then is what Redis 7.0 reads.
+    # Saving the data again produces the Redis 7.0 format.
     written = b"".join(rdb_chunks(caller.engine, {}))
     assert written.startswith(b"REDIS0010")
     again, _ = loaded(written)
     assert [(words, ask(again, words)) for words, _ in READS] == list(READS)
 
 
-# What DUMP answers for a set of a, b and c: of Redis 8.2.3, then of
-# Valkey 9.1.2.
+# DUMP payloads of the set {a, b, c}, from Redis 8.2.3 and Valkey 9.1.2.
 SETS = (
     b"\x14\x10\x10\0\0\0\x03\0\x81a\x02\x81b\x02\x81c\x02\xff\x0c\0\xcf\x9c\xdd\xd4\xcc\xbd\xee\xf7",
     b"\x14\x10\x10\0\0\0\x03\0\x81a\x02\x81b\x02\x81c\x02\xffP\0\xcb\xc0 \x85\xa8\xc5\x17J",
 )
-# The same for a hash whose field f expires: of Redis with a value that is packed, and one too long
-# for that; then of Valkey.
+# DUMP payloads of a hash whose field f expires: from Redis as a listpack, from Redis with a value
+# too long for a listpack, and from Valkey.
 HASHES = (
     (
         b"\x19\0\xd8\xc3,\xbb\x03\0\0\x1f\x1f\0\0\0\x06\0\x81f\x02\x81v\x02\xf4\0\xd8\xc3,\xbb\x03\0\0\t"
@@ -113,7 +112,7 @@ def test_what_only_clusters_write_is_passed_over() -> None:
     slot = b"\xf4" + length(449) + length(1) + length(0)
     caller, _ = loaded(file_of(b"\xfe\0", slot, key_of(0, string(b"v")), version=12))
     assert caller.db.values == {b"k": b"v"}
-    with pytest.raises(RdbError, match="Unknown RDB encoding type 244"):  # no 7.0 writes that
+    with pytest.raises(RdbError, match="Unknown RDB encoding type 244"):  # invalid in 7.0
         loaded(file_of(b"\xfe\0", slot, key_of(0, string(b"v"))))
 
 

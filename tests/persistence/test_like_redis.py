@@ -1,4 +1,4 @@
-"""Scenarios on ours and on a real server: the same replies, files, figures and log lines."""
+"""Persistence scenarios give the same replies, files, INFO and logs on redislab and Redis."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from tests.persistence.scenarios import Scenario, run, tree, wait
 
 pytestmark = [pytest.mark.redis, pytest.mark.timeout(120)]
 
-SLOW = "10000000"  # microseconds a key
+SLOW = "10000000"  # microseconds per key
 
 
 def saves(s: Server) -> Iterator[object]:
@@ -139,7 +139,7 @@ def rewrite_fails(s: Server) -> Iterator[object]:
     yield s.info("aof_rewrites_consecutive_failures")
     (s.folder / "appendonlydir" / "appendonly.aof.3.incr.aof" / "x").mkdir(parents=True)
     yield s.call("BGREWRITEAOF"), s.info("aof_rewrites"), s.call("SET", "c", "3")
-    s.wait_for("aof_buffer_length", "0")  # a write waits while an fsync is under way
+    s.wait_for("aof_buffer_length", "0")  # a write is postponed during an fsync
     s.kill()
     yield s.start().text("DBSIZE"), tree(s.folder), manifest(s)
 

@@ -1,7 +1,7 @@
-"""Kills and power failures at random moments, on good disks and bad ones: what is left?
+"""Durability tests: kills and power failures at random times, on healthy and faulty disks.
 
-The promises are those of `appendfsync`. A killed process leaves what it has written; what a power
-failure may take is what no fsync has covered.
+The guarantees are those of `appendfsync`. A killed process keeps everything it has written; a power
+failure may lose anything that was not fsynced.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ EVERYSEC_S = 1.0 + 0.1 + 0.1
 
 
 def live(crash: CrashLab, random: Random, seconds: float, *, rewrites: bool = True) -> None:
-    """Write, in single commands and transactions, until the node is gone or the time is over."""
+    """Send single writes and transactions until the node dies or the time is up."""
     ends = crash.lab.now + seconds
     while crash.lab.now < ends:
         number = next(crash.numbers)
@@ -104,22 +104,22 @@ def test_faults_of_the_disk(policy: str, fault: str, seed: int) -> None:
         live(crash, random, 4.0)
         crash.lab.kill()
         struck = [event.time for event in crash.lab.events if event.kind == "disk"]
-        # What could not be written when it was acknowledged may be lost, and with a slow fsync
-        # nothing is written for up to two seconds.
+        # Writes acknowledged after a failed write may be lost, and a slow fsync postpones writes
+        # for up to two seconds.
         sure = crash.lab.now
         if policy != "always" and struck and FAULTS[fault]["operation"] in {"write", "sync"}:
             sure = struck[0] - 0.001
         found = crash.restart()
         assert found is not None, crash.lab.log()[-2000:]
         crash.check(found, crash.acked_before(sure))
-        # The disk is good again: all is as ever.
+        # With a healthy disk again, the normal guarantees apply.
         crash.forget_what_is_lost(found)
         assert crash.push("good", "again")
         crash.lab.run_for(3)
         crash.lab.power_off(kept=0.0)
         after = crash.restart()
         if fault == "failed fsync" and after is None:
-            # What the kernel had given up was never on the medium, whatever later fsyncs said.
+            # Pages that the kernel dropped never reached the disk, despite later fsyncs.
             assert "Bad file format reading the append only file" in crash.lab.log()
             return
         assert after is not None
@@ -257,7 +257,7 @@ def test_a_rewrite_whose_disk_goes_away_ends_without_an_error_of_ours(
     caplog: pytest.LogCaptureFixture,
 ) -> None:
     logged = ""
-    for quarters in range(16):  # of a millisecond: a sync takes one
+    for quarters in range(16):  # quarters of a millisecond; an fsync takes one
         with SingleLab("sim", config={"save": "", "appendonly": "yes"}) as lab:
             client = lab.client()
             client.set("a", 1)

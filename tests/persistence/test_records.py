@@ -1,4 +1,4 @@
-"""The commands of an append-only file, read in any pieces, and what is made of damaged ones."""
+"""Tests of the AOF parser with any chunk size, and with truncated or corrupt files."""
 
 from __future__ import annotations
 
@@ -35,7 +35,7 @@ FILE = b"".join(
 
 
 def read(data: bytes, piece: int) -> tuple[list[list[bytes]], int, type | None]:
-    """The commands of a file fed in pieces, the offset behind the last, and the fault met."""
+    """Parse a file in chunks; return its commands, the final offset and the error type."""
     records = Records()
     found: list[list[bytes]] = []
     at, ended = 0, False
@@ -70,7 +70,7 @@ def test_every_cut_is_the_end_of_a_command_or_ends_early() -> None:
         assert found == COMMANDS[: len(found)]
         rest = FILE[offset:size]
         if fault is None:
-            # A comment that is cut is a comment all the same.
+            # A truncated annotation is still an annotation.
             assert not rest or (rest.startswith(b"#") and b"\r\n*" not in rest)
         else:
             assert fault is EndedEarlyError

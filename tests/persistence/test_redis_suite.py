@@ -1,8 +1,8 @@
-"""Redis's own tests of persistence, with servers that the suite starts: the real one and ours.
+"""Run Redis's own persistence test suite against real Redis and redislab.
 
-What the real server passes is the measure. A handful of tests look for a child process and kill it,
-or watch what it costs; we have none, so each of them is named here and left out, and so are those
-that go on with what such a test leaves behind. Everything else must pass.
+The tests that real Redis passes are the baseline. A few tests kill or measure the child process,
+which redislab does not have; they are listed here and skipped, along with tests that depend on
+their state. All others must pass.
 """
 
 from __future__ import annotations
@@ -39,7 +39,7 @@ UNITS: dict[str, tuple[str, ...]] = {
     "integration/convert-ziplist-zset-on-load": (),
     "integration/aof-multi-part": (
         "AOF multiple rewrite failures will open multiple INCR AOFs",
-        # They count the files that the one before has made.
+        # These count the files that the previous test created.
         "AOF rewrite doesn't open new aof when AOF turn off",
         "AOF enable/disable auto gc",
         "AOF can produce consecutive sequence number after reload",

@@ -1,4 +1,4 @@
-"""What cannot be loaded: the same words, the same exit code, and the files as they were."""
+"""Corrupt files are rejected with Redis's log messages and exit code, and stay unchanged."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ GOOD_RDB = rdb(b"one", b"two", b"three")
 
 
 def increments(*contents: bytes) -> dict[str, bytes]:
-    """An append-only file of some increments."""
+    """Return the files of an AOF that consists of these increments."""
     lines = (
         b"file appendonly.aof.%d.incr.aof seq %d type i\n" % (n, n)
         for n in range(1, len(contents) + 1)
@@ -74,7 +74,7 @@ REFUSED: dict[str, tuple[dict[str, bytes], tuple[str, ...]]] = {
     "no increment": ({f"{DIRECTORY}.manifest": LIST}, AOF),
     "no base": (dict(list(with_base(b"").items())[:2]), AOF),
 }
-# Redis cuts these before it finds that others follow them, and says so; we do not.
+# Redis truncates these files, and logs that, before noticing that others follow; redislab does not.
 TRUNCATED = {"half a command in the middle", "half a transaction in the middle"} | {
     "half a base of commands"
 }
@@ -84,7 +84,7 @@ CUTS = re.compile("Truncating the AOF|loaded anyway")
 def refusal(
     kind: Kind, folder: Path, files: dict[str, bytes], options: tuple[str, ...]
 ) -> tuple[int, list[str], dict[str, bytes]]:
-    """Exit code, log and files of a server that is to refuse its files."""
+    """Start a server on files it must reject; return its exit code, log and files."""
     with server(kind, folder, *options) as one:
         for name, data in files.items():
             path = folder / name
@@ -104,7 +104,7 @@ def test_damaged_data_are_refused(name: str, tmp_path: Path) -> None:
     if name in TRUNCATED:
         assert ours[1] == [line for line in real[1] if not CUTS.search(line)]
     elif "base" in name:
-        # Redis looks for the file that its checker is to report on in another folder.
+        # Redis runs its checker on a path in the wrong directory.
         assert ours[1][: len(real[1])] == real[1]
     else:
         assert ours[1] == real[1]
@@ -117,7 +117,7 @@ def test_a_key_that_stands_in_the_file_twice(tmp_path: Path) -> None:
     files = {"dump.rdb": rdb(b"same", b"same")}
     code, log, left = refusal("ours", tmp_path, files, RDB)
     assert (code, left) == (1, files)
-    assert log[-1] == "M # RDB has duplicated key 'same' in DB N"  # then Redis panics
+    assert log[-1] == "M # RDB has duplicated key 'same' in DB N"  # Redis panics after this
 
 
 MANIFESTS = {

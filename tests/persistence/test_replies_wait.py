@@ -1,4 +1,4 @@
-"""No reply leaves before the file has what it is about; none is lost or out of turn for that."""
+"""Replies are held until the AOF has their writes, and none is lost or reordered."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ INCREMENT = "*.incr.aof"
 
 
 def syncs(lab: SingleLab) -> int:
-    """How many fsyncs of the increment there were since they have been watched."""
+    """Return the number of fsyncs of the incremental file since the fault was injected."""
     return sum(event.kind == "disk" and "sync" in event.detail for event in lab.events)
 
 
@@ -63,7 +63,7 @@ def test_whoever_may_have_seen_a_change_waits_for_it_too() -> None:
         took = lab.run(ask(lab))
     assert 1.0 <= took["set"] < 1.1
     assert 1.0 <= took["get"] < 1.1
-    assert took["incr"] > took["set"]  # it had to wait for the next one
+    assert took["incr"] > took["set"]  # it waited for the next fsync
 
 
 def test_many_clients_share_an_fsync() -> None:

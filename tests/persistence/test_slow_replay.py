@@ -1,6 +1,6 @@
-"""A script that takes long while an append-only file is replayed: what everybody else is told.
+"""Tests of the replies that clients get while a slow script in the AOF is replayed.
 
-Redis from before 7.0 wrote scripts as such to its append-only file.
+Before 7.0, Redis wrote the scripts themselves to the AOF.
 """
 
 from __future__ import annotations
@@ -19,8 +19,8 @@ pytestmark = [pytest.mark.redis, pytest.mark.timeout(120)]
 OPTIONS = ("--save", "", "--appendonly", "yes", "--busy-reply-threshold", "20")
 SLOW = b"redis.call('SET', KEYS[1], 'y'); local n = 0; for i = 1, %d do n = n + i end; return n"
 TURNS = {"ours": 150_000_000, "real": 150_000_000}  # a second or so each
-# What is told before the data are there: LOADING by most commands, BUSY by those that are served
-# while data are loaded, and nothing but that can be done about the script.
+# The expected error codes during loading: LOADING for most commands, and BUSY for those that are
+# normally allowed while loading. The script cannot be killed.
 ASKED = {
     "GET x": "LOADING",
     "PING": "LOADING",
@@ -29,13 +29,13 @@ ASKED = {
     "FUNCTION KILL": "LOADING",
     "INFO": "BUSY",
     "CONFIG GET save": "BUSY",
-    "DISCARD": "ERR",  # without MULTI, as ever
+    "DISCARD": "ERR",  # DISCARD without MULTI, as usual
     "SHUTDOWN": "BUSY",
 }
 
 
 def with_slow_script(kind: Kind, folder: Path, *, in_transaction: bool) -> Server:
-    """A server that has begun to load a file with a slow script, which it has noticed."""
+    """Start a server on an AOF with a slow script, and wait until it detects the script."""
     script = request((b"EVAL", SLOW % TURNS[kind], b"1", b"x"))
     if in_transaction:
         script = request((b"MULTI",)) + script + request((b"EXEC",))
@@ -78,7 +78,7 @@ def test_others_are_answered(kind, in_transaction, tmp_path):
 
 @pytest.mark.parametrize("kind", KINDS)
 def test_it_can_be_ended(kind, tmp_path):
-    """The file is what it was, and nothing else can end the script."""
+    """Only SHUTDOWN NOSAVE can end the script, and it leaves the AOF intact."""
     found = with_slow_script(kind, tmp_path, in_transaction=False)
     try:
         with contextlib.suppress(ConnectionError):

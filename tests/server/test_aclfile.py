@@ -1,4 +1,4 @@
-"""The ACL file: on our server, and on the real one."""
+"""Tests of the ACL file, on redislab and on real Redis."""
 
 from __future__ import annotations
 
@@ -85,7 +85,7 @@ def test_mistakes_are_told_in_the_words_of_redis(file: Path, content: str) -> No
     for start in (real_server, our_server):
         file.write_text(USERS)
         with start("--aclfile", str(file)) as server, Wire(server) as wire:
-            wire.call(b"PING")  # its port opens before it has read the file
+            wire.call(b"PING")  # the port opens before the file is read
             file.write_text(content)
             told.append(wire.call(b"ACL", b"LOAD").text)
             file.unlink()

@@ -1,4 +1,4 @@
-"""What is no request gets Redis's answer, byte for byte, and other clients never notice."""
+"""Malformed requests get the same reply as from Redis and do not affect other clients."""
 
 from __future__ import annotations
 
@@ -42,7 +42,7 @@ def ours() -> Iterator[Address]:
 
 
 def answer_to(address: Address, data: bytes) -> bytes:
-    """Everything a server sends for some bytes after which we send no more."""
+    """Send bytes, half-close the connection, and return everything the server sends."""
     with socket.create_connection((address.host, address.port), 10) as connection:
         connection.settimeout(10)
         received = b""
@@ -57,7 +57,7 @@ def answer_to(address: Address, data: bytes) -> bytes:
 
 
 def read_all(wire: Wire, count: int) -> None:
-    """Read so many replies."""
+    """Read `count` replies."""
     for _ in range(count):
         wire.read()
 
@@ -104,9 +104,9 @@ def test_a_slow_reader_is_closed_and_nobody_else(ours: Address) -> None:
         other.call(b"SET", b"big", b"x" * 500_000)
         for _ in range(60):
             slow.send(b"GET", b"big")
-        # It reads nothing until the server has given it up: one that reads in between is not slow.
+        # Read nothing until the server disconnects the client, or it would not be a slow reader.
         await_clients(other, 1)
-        with pytest.raises(OSError):  # noqa: PT011 - reset or closed, as the kernel likes
+        with pytest.raises(OSError):  # noqa: PT011 - reset or closed, depending on the kernel
             read_all(slow, 60)
         assert other.call(b"PING").text == b"PONG"
         other.call(b"CONFIG", b"SET", b"client-output-buffer-limit", b"normal 0 0 0")

@@ -1,7 +1,7 @@
-"""Several clients waiting for data: who is served, with what, in which order, as in real Redis.
+"""Blocked clients are served with the same replies and in the same order as in real Redis.
 
-Each scenario runs against both servers and says what its clients were answered. The order in which
-clients come to wait is made certain by counting the waiting ones, not by sleeping.
+Each scenario runs against both servers and returns its clients' replies. The blocking order is made
+deterministic by polling the number of blocked clients, not by sleeping.
 """
 
 from __future__ import annotations
@@ -29,7 +29,7 @@ def ours() -> Iterator[Address]:
 
 
 class Stage:
-    """A server with an acting client and any number of waiting ones."""
+    """A server with one active client and any number of blocked clients."""
 
     def __init__(self, address: Address, protocol: int) -> None:
         self.address = address
@@ -39,11 +39,11 @@ class Stage:
         self.actor.call(b"FLUSHALL")
 
     def do(self, line: str) -> Any:
-        """Run a command as the acting client."""
+        """Run a command on the active client."""
         return self.actor.call(*line.encode().split())
 
     def wait(self, line: str) -> Wire:
-        """Let a new client send a blocking command, and see it wait."""
+        """Send a blocking command from a new client and wait until it blocks."""
         before = self.waiting()
         waiter = Wire(self.address, self.protocol)
         self.waiters.append(waiter)
@@ -52,7 +52,7 @@ class Stage:
         return waiter
 
     def waiting(self) -> int:
-        """How many clients wait, by INFO."""
+        """Return the number of blocked clients from INFO."""
         info = Wire(self.address)
         report = info.call(b"INFO", b"clients").text
         info.close()
@@ -61,14 +61,14 @@ class Stage:
         return int(fields[b"blocked_clients"])
 
     def until_waiting(self, count: int) -> None:
-        """Return once exactly so many clients wait."""
+        """Wait until exactly `count` clients are blocked."""
         for _ in range(5000):
             if self.waiting() == count:
                 return
         pytest.fail(f"{self.waiting()} clients wait, not {count}")
 
     def close(self) -> None:
-        """Let everybody go."""
+        """Disconnect all clients."""
         for wire in (self.actor, *self.waiters):
             wire.close()
         self.until_none()

@@ -1,4 +1,4 @@
-"""Clients that take too much, and servers that move: on our server, and on the real one."""
+"""Client eviction, output limits and rebinding, on redislab and on real Redis."""
 
 from __future__ import annotations
 

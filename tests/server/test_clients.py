@@ -1,4 +1,4 @@
-"""Several clients at once: transactions, pauses, sleeping, killing, client-side caching."""
+"""Tests with concurrent clients: transactions, pauses, sleep, kill and client-side caching."""
 
 from __future__ import annotations
 
@@ -65,11 +65,11 @@ KILL_ME = b"CLIENT KILL TYPE normal SKIPME no"
 @pytest.mark.parametrize(
     ("queued", "heard"),
     [
-        # The client's own end: what comes after it runs, and is not heard.
+        # The client kills itself: later commands still run, but their replies are dropped.
         ((b"PING", KILL_ME, b"SET d 1", b"SUBSCRIBE a"), b"*4\r\n+PONG\r\n:1\r\n"),
         ((b"EVAL 'return 5' 0", KILL_ME, b"EVAL 'return 6' 0"), b"*3\r\n:5\r\n:1\r\n"),
         ((b"ACL DELUSER me", b"PING"), b"*2\r\n:1\r\n"),
-        # An array may be shorter than it says.
+        # The array may have fewer elements than its header announces.
         (
             (b"PING", b"CLIENT REPLY OFF", b"PING", b"CLIENT REPLY ON"),
             b"*4\r\n+PONG\r\n+OK\r\n+last\r\n",

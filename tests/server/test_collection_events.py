@@ -1,4 +1,4 @@
-"""The keyspace events of collections: the same names in the same order as real Redis sends."""
+"""Keyspace events of collection commands match real Redis in name and order."""
 
 from __future__ import annotations
 
@@ -121,7 +121,7 @@ def ours() -> Iterator[Address]:
 
 
 def told(address: Address, lines: list[str]) -> list[str]:
-    """What a subscriber of all events is told while these commands run, a line an event."""
+    """Run commands and return the keyspace events they publish, one line per event."""
     with Wire(address) as actor, Wire(address) as listener:
         actor.call(b"FLUSHALL")
         actor.call(b"CONFIG", b"SET", b"notify-keyspace-events", b"EA")
@@ -129,7 +129,7 @@ def told(address: Address, lines: list[str]) -> list[str]:
         found = []
         for line in lines:
             actor.call(*line.encode().split())
-            # A SET ends the events of a command, so that each is told apart from the next one's.
+            # A SET marks the end of each command's events.
             actor.call(b"SET", b"end", line.encode())
             found.append(f"> {line}")
             while True:

@@ -1,4 +1,4 @@
-"""Python's collector in a server: it is off, for connections leave no cycles behind."""
+"""The server can disable automatic garbage collection, because connections leave no cycles."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ from redislab.server.session import Session
 
 
 def alive() -> tuple[int, int]:
-    """How many clients and sessions there are, whether in use or not."""
+    """Return the number of Client and Session objects, including unreachable ones."""
     everything = gc.get_objects()
     return tuple(sum(type(each) is kind for each in everything) for kind in (Client, Session))
 

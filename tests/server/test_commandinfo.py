@@ -1,4 +1,4 @@
-"""The facts of commands: how their tables are read, and what is drawn from them."""
+"""Tests of the command specs: table parsing, key extraction and COMMAND replies."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The configuration of a node, without a peer: what each part promises."""
+"""Unit tests of configuration parsing, CONFIG SET and CONFIG REWRITE, without real Redis."""
 
 from __future__ import annotations
 

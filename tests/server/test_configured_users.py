@@ -1,6 +1,6 @@
-"""The users that a configuration makes: `requirepass` beside `user` lines, and names that are none.
+"""Tests of users in the configuration: `requirepass` with `user` lines, and invalid names.
 
-A node is made and never started, so that many configurations cost little.
+Nodes are created but never started, which keeps testing many configurations cheap.
 """
 
 from __future__ import annotations
@@ -22,14 +22,14 @@ USER = "user default on >other ~* &* +@all"
 
 
 def node_of(text: str, *argv: str) -> Node:
-    """A node with a configuration, as it is before it starts."""
+    """Create a node from configuration text without starting it."""
     return Node(
         Config.from_args(["-", *argv], stdin=text.encode), environment(lambda _: None, "node")
     )
 
 
 def accepted(node: Node) -> list[bytes]:
-    """Which of the passwords opens the door."""
+    """Return the passwords that the default user accepts."""
     return [word for word in (b"pw", b"other", b"third") if node.acl.default.accepts(word)]
 
 
@@ -90,7 +90,7 @@ def test_a_sentinel_keeps_the_password_of_its_default_user(tmp_path: Path) -> No
         config = SentinelConfig.from_args([str(file)], directory=str(tmp_path))
         node = SentinelNode(config, environment(lambda _: None, "node"))
         assert accepted(node) == [b"other"]
-        node.state.my_id = "a" * 40  # as at its start
+        node.state.my_id = "a" * 40  # normally set at startup
         assert node.flush_config()
 
 

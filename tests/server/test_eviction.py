@@ -1,4 +1,4 @@
-"""Which keys go when memory is short: on our server, on the real one, and in a simulation."""
+"""Tests of eviction policies on redislab, on real Redis and in a simulation."""
 
 from __future__ import annotations
 
@@ -41,7 +41,7 @@ def pipeline(wire: Wire, requests: list[tuple[bytes, ...]]) -> None:
 
 
 def fill(wire: Wire, count: int = 8000) -> int:
-    """Write more keys than there is room for; how many of those from before stay."""
+    """Write more keys than fit in memory; return how many of the `HOT` keys survive."""
     wire.call(b"CONFIG", b"SET", b"maxmemory", b"%d" % (used_memory(wire) + ROOM_BYTES))
     pipeline(wire, [(b"SET", b"cold:%d" % number, b"x" * 100) for number in range(count)])
     stats = wire.call(b"INFO", b"stats").text or b""
@@ -61,7 +61,7 @@ def test_what_was_used_long_ago_goes(server: Address) -> None:
     with Wire(server) as wire:
         wire.call(b"CONFIG", b"SET", b"maxmemory-policy", b"allkeys-lru")
         pipeline(wire, [(b"SET", key, b"x" * 100) for key in HOT])
-        time.sleep(1.2)  # the clock of real Redis counts in seconds
+        time.sleep(1.2)  # the LRU clock of real Redis has a resolution of one second
         assert fill(wire) <= 10
 
 
@@ -95,7 +95,7 @@ def test_a_counter_grows_with_the_logarithm_of_the_uses() -> None:
             lab.cli("EVAL \"for i = 1, 1000 do redis.call('get', 'k') end\" 0")
             seen.append(int(lab.cli("OBJECT FREQ k").removeprefix("(integer) ")))
     first, second = seen
-    assert 12 <= first <= 30  # 18 for a thousand uses, as the comments of redis.conf have it
+    assert 12 <= first <= 30  # 18 after 1000 accesses, according to redis.conf
     assert 0 < second - first < first
 
 
@@ -147,7 +147,7 @@ def test_keys_used_within_one_second_are_equally_old() -> None:
 
 def test_idle_time_is_known_of_each_key_while_others_are_busy() -> None:
     with SingleLab(world="sim") as lab:
-        lab.run_for(0.5)  # away from a step of the clock
+        lab.run_for(0.5)  # avoid a clock tick boundary
         lab.cli("MSET written x read x")
         lab.cli("RPUSH list x")
         for command in ("PING", "GET read", "LLEN list", "PING"):

@@ -46,7 +46,7 @@ def ours() -> Iterator[redis.Redis]:
 
 @pytest.fixture(scope="module")
 def real() -> Iterator[redis.Redis]:
-    """Without latency histograms, each of which takes 24 kB from a command's first call on."""
+    """Real Redis without latency histograms, which take 24 kB per command once it is called."""
     with (
         real_server("--latency-tracking", "no") as address,
         redis.Redis(address.host, address.port) as client,
@@ -464,7 +464,7 @@ def test_commands_stay_within_the_memory_that_they_are_charged():
                 checked += 1
                 ran.add(entry.name)
                 bound = growth_bound([call.words]) + extra_growth(entry.name, c.db, call.words)
-                # `has_room_for` holds back as much as is in use, of which 1000 bytes are little.
+                # `has_room_for` keeps headroom equal to the memory in use, far more than 1000.
                 assert c.meter.measure() <= 2 * before + bound + 1000, call
     assert ran >= UNBOUNDED | {entry.name for entry in quick.values() if "denyoom" in entry.flags}
     assert checked > 1000

@@ -1,4 +1,4 @@
-"""How long MIGRATE keeps its connections, in virtual time; what it says is in `differential`."""
+"""Tests of MIGRATE connection caching and timing in virtual time; replies are in `differential`."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ def test_a_connection_is_kept_for_ten_seconds():
         host, port = lab.nodes[target].host, lab.nodes[target].port
 
         def migrate() -> int:
-            """Move a key; how many clients of the target have been sent one."""
+            """Migrate a key; return the number of MIGRATE connections on the target."""
             at.set("k", "v")
             at.execute_command("MIGRATE", host, port, "k", 0, 1000, "REPLACE")
             assert at.get("k") is None
@@ -28,7 +28,7 @@ def test_a_connection_is_kept_for_ten_seconds():
         assert moving() == 0
         assert [migrate(), migrate()] == [1, 1]
         lab.run_for(9)
-        assert migrate() == 1  # used again: ten seconds more
+        assert migrate() == 1  # reuse resets the ten seconds
         lab.run_for(9)
         assert moving() == 1
         lab.run_for(4)

@@ -1,4 +1,4 @@
-"""`redislab server` and its neighbors as programs: their help, files, and refusals."""
+"""Tests of the `redislab` command line: help, file permissions, daemonizing and error hints."""
 
 from __future__ import annotations
 
@@ -27,7 +27,7 @@ def test_help_goes_to_standard_output_and_is_no_failure(
 ) -> None:
     try:
         code = cli.main([word.format(name) for word in words])
-    except SystemExit as end:  # of argparse
+    except SystemExit as end:  # raised by argparse
         code = int(end.code or 0)
     shown = capsys.readouterr()
     assert (code, shown.err) == (0, "")

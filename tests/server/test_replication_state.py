@@ -1,4 +1,4 @@
-"""Replication's plain state: the backlog, the history, the table of the handshake, the stream."""
+"""Unit tests of replication state: backlog, history, handshake table and stream encoding."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def test_a_backlog_keeps_the_last_bytes_only():
     assert backlog.since(1) == b"abcdef"
     assert backlog.since(7) == b""
     backlog.add(b"ghijklm")
-    backlog.trim(12)  # a replica has yet to take so many
+    backlog.trim(12)  # a replica still needs 12 bytes
     assert (backlog.first, len(backlog), backlog.end) == (2, 12, 14)
     backlog.trim()
     assert (backlog.first, len(backlog), backlog.end) == (4, 10, 14)
@@ -108,7 +108,7 @@ def test_the_stream_selects_databases_and_wraps_what_belongs_together():
     first = encoder.encode([(3, [b"SET", b"a", b"1"])])
     assert first == b"*2\r\n$6\r\nSELECT\r\n$1\r\n3\r\n*3\r\n$3\r\nSET\r\n$1\r\na\r\n$1\r\n1\r\n"
     assert encoder.encode([(3, [b"DEL", b"a"])]) == b"*2\r\n$3\r\nDEL\r\n$1\r\na\r\n"
-    # Tried on redis-server 7.0.15: SELECT stands before MULTI, and within it where it changes.
+    # As in redis-server 7.0.15: SELECT precedes MULTI, and repeats inside if the database changes.
     both = encoder.encode([(0, [b"SET", b"x", b"1"]), (5, [b"SET", b"y", b"2"])])
     words = [word for word in both.split(b"\r\n") if word[:1] not in b"*$"]
     assert b" ".join(words) == b"SELECT 0 MULTI SET x 1 SELECT 5 SET y 2 EXEC"

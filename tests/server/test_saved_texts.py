@@ -1,4 +1,4 @@
-"""Files as people save them, in every reader: configurations, ACL files, scenarios."""
+"""Tests of encodings, line endings and typographic quotes in configs, ACL files and scenarios."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Scripts and functions that take long: on our server, and on the real one."""
+"""Tests of long-running scripts and functions, on redislab and on real Redis."""
 
 from __future__ import annotations
 
@@ -67,7 +67,7 @@ def test_an_endless_script_can_be_killed(server: Address, script: bytes) -> None
         runner.send(b"EVAL", script, b"0")
         runner.send(b"ECHO", b"after")
         assert error(wait_until_busy(other)) == BUSY_SCRIPT
-        with Wire(server) as late:  # a connection that was made meanwhile
+        with Wire(server) as late:  # connected while the script runs
             assert error(late.call(b"GET", b"a")) == BUSY_SCRIPT
             assert late.call(b"SCRIPT", b"KILL").text == b"OK"
         told = error(runner.read())
@@ -77,7 +77,7 @@ def test_an_endless_script_can_be_killed(server: Address, script: bytes) -> None
 
 
 def test_an_endless_coroutine_can_be_killed() -> None:
-    # Not in Redis, whose hook a coroutine has, but whose error ends the coroutine alone.
+    # Not tested on Redis, where the kill hook's error ends only the coroutine.
     with (
         our_server("--busy-reply-threshold", "20") as ours,
         Wire(ours) as runner,

@@ -1,4 +1,4 @@
-"""TLS with clients: what is asked of them, what changes while the server runs, what is refused."""
+"""Tests of TLS for clients: authentication, runtime reconfiguration and invalid settings."""
 
 from __future__ import annotations
 

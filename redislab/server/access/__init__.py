@@ -1,1 +1,1 @@
-"""Who may do what: users and their rules, the ACL command, and the files that keep them."""
+"""Access control: users and their rules, the ACL command, and ACL files."""

@@ -1,7 +1,7 @@
-"""The ACL command, the users of a node and the log of what they were denied.
+"""The ACL command, a node's users, and the ACL log.
 
-Follows `aclCommand` and `addACLLogEntry` in `src/acl.c` of Redis 7.0. The rules themselves, and
-what they allow, are in `users.py`; ACL LOAD and SAVE are in `file.py`.
+Follows `aclCommand` and `addACLLogEntry` in `src/acl.c` of Redis 7.0. Rules and permission checks
+are in `users.py`; ACL LOAD and ACL SAVE are in `file.py`.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ _REASONS = {
 
 @dataclass(slots=True)
 class Denial:
-    """One entry of ACL LOG: something denied, once or several times in a minute."""
+    """An ACL LOG entry; identical denials within a minute share one entry."""
 
     reason: int
     context: bytes
@@ -64,11 +64,11 @@ class Denial:
 
 
 class Acl:
-    """The users of one node.
+    """The ACL users and log of one node.
 
     Attributes:
-        catalog: the commands that rules can be about.
-        default: who a client is before it says more; always there.
+        catalog: The commands that rules can refer to.
+        default: The user of clients that have not authenticated; always exists.
     """
 
     def __init__(self, node: Node) -> None:
@@ -79,7 +79,7 @@ class Acl:
         self.log: list[Denial] = []
 
     def set_password(self, password: str) -> None:
-        """Follow `requirepass`: the password of the default user."""
+        """Apply `requirepass`, which sets the default user's password."""
         if password:
             self.default.apply(b"resetpass")
             self.default.apply(b">" + password.encode("utf-8", "surrogateescape"))
@@ -88,16 +88,16 @@ class Acl:
         self.node.refresh_clients()
 
     def names(self) -> list[bytes]:
-        """All names, in order."""
+        """Return the sorted usernames."""
         return sorted(self.users)
 
     def new_user(self, name: bytes) -> User:
-        """A user without any rights, not yet among the users."""
+        """Create a user without permissions, not yet registered."""
         every_channel = self.node.config.acl_pubsub_default == "allchannels"
         return User(name, every_channel=every_channel, catalog=self.catalog)
 
     def put(self, user: User) -> None:
-        """Add a user, or change the one of that name; subscribers who lose a channel are closed."""
+        """Add or update a user, and disconnect subscribers that lose access to a channel."""
         known = self.users.get(user.name)
         if known is None:
             self.users[user.name] = user
@@ -107,7 +107,7 @@ class Acl:
         self.node.refresh_clients()
 
     def replace(self, fresh: dict[bytes, User]) -> None:
-        """Take these users in place of all; the connections of those from before are closed."""
+        """Replace all users, and disconnect the clients of all but the default user."""
         default = fresh.pop(b"default", None)
         self.default.take(default or User.default(self.catalog))
         self.users = {b"default": self.default, **fresh}
@@ -118,15 +118,15 @@ class Acl:
         self.node.refresh_clients()
 
     def start_up(self) -> None:
-        """Read the ACL file of a node that starts.
+        """Load the ACL file at startup.
 
         Raises:
-            ExitError: it cannot be read.
+            ExitError: The file cannot be loaded.
         """
         file.start_up(self.node)
 
     def remove(self, name: bytes) -> bool:
-        """Delete a user and close its connections; tell whether there was one."""
+        """Delete a user and close its connections; return whether it existed."""
         user = self.users.pop(name, None)
         if user is None:
             return False
@@ -138,11 +138,11 @@ class Acl:
     def note_denied(
         self, client: Client, reason: int, name: bytes, context: bytes | None = None
     ) -> None:
-        """Remember that something was denied; a script's commands have a context of their own."""
+        """Add a denial to the ACL log; scripts pass their own `context`."""
         self._note(client, reason, name, client.user.name, context)
 
     def note_failed_login(self, client: Client, command: bytes, user: bytes) -> None:
-        """Remember a failed login, with the command as it was typed."""
+        """Add a failed login to the ACL log, with the command name as the client sent it."""
         self._note(client, users.DENIED_AUTH, command, user)
 
     def _note(
@@ -162,7 +162,7 @@ class Acl:
         del self.log[self.node.config.acllog_max_len :]
 
     def _close_subscribers(self, known: User, changed: User) -> None:
-        """Close the clients of a user that listen to what it may not hear any more."""
+        """Disconnect a user's clients that are subscribed to channels they may no longer use."""
         if any(selector.channels is None for selector in changed.selectors):
             return
         for client in list(self.node.clients.values()):
@@ -228,7 +228,7 @@ def _describe(selector: Selector) -> list[bytes]:
 
 @command("acl|setuser")
 def acl_setuser(c: Client, args: list[bytes]) -> Reply:
-    """ACL SETUSER name [rule ...]: all rules or none."""
+    """ACL SETUSER name [rule ...]: apply all rules atomically."""
     name = args[2]
     if users.has_spaces(name):
         raise CommandError("ERR Usernames can't contain spaces or null characters")

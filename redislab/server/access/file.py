@@ -1,8 +1,8 @@
-"""The ACL file: ACL LOAD, ACL SAVE, and the users of a node that starts with `aclfile`.
+"""The ACL file: ACL LOAD, ACL SAVE, and loading `aclfile` at startup.
 
-Follows `ACLLoadFromFile` and `ACLSaveToFile` in `src/acl.c` of Redis 7.0. A file is taken as a
-whole or not at all, and all that is wrong with it is told in one line. The connections of the users
-from before are closed, but for those of the default user.
+Follows `ACLLoadFromFile` and `ACLSaveToFile` in `src/acl.c` of Redis 7.0. A file is loaded
+atomically, and all its errors are reported in one line. Loading disconnects the clients of all
+users except the default user.
 """
 
 from __future__ import annotations
@@ -50,14 +50,14 @@ _NOTHING_CHANGED = (
 
 
 class AclFileError(Exception):
-    """The ACL file cannot be read; the text is all that is wrong with it, in one line."""
+    """The ACL file cannot be loaded; the message lists all errors in one line."""
 
 
 def start_up(node: Node) -> None:
-    """Read the file of a node that starts, if it has one.
+    """Load the ACL file at startup, if one is configured.
 
     Raises:
-        ExitError: it cannot be read; the log says why.
+        ExitError: The file cannot be loaded; the reason is logged.
     """
     if node.config.aclfile:
         _load_first(node)
@@ -79,7 +79,7 @@ def _load_first(node: Node) -> None:
 
 @command("acl|load")
 def acl_load(c: Client, args: list[bytes]) -> Reply:
-    """ACL LOAD: the users of the file in place of those there are."""
+    """ACL LOAD: replace all users with those in the ACL file."""
     if not c.node.config.aclfile:
         raise CommandError(_NO_FILE)
     try:
@@ -91,7 +91,7 @@ def acl_load(c: Client, args: list[bytes]) -> Reply:
 
 @command("acl|save")
 def acl_save(c: Client, args: list[bytes]) -> Reply:
-    """ACL SAVE: the users into the file."""
+    """ACL SAVE: write all users to the ACL file."""
     node = c.node
     if not node.config.aclfile:
         raise CommandError(_NO_FILE)
@@ -117,10 +117,10 @@ def acl_save(c: Client, args: list[bytes]) -> Reply:
 
 
 def _load(node: Node) -> None:
-    """Take the users of the file.
+    """Replace the node's users with those in the ACL file.
 
     Raises:
-        AclFileError: what is wrong with it; nothing has changed then.
+        AclFileError: The file is unreadable or invalid; the users are unchanged.
     """
     name = node.config.aclfile
     try:
@@ -149,7 +149,7 @@ def _load(node: Node) -> None:
 def _read_user(
     node: Node, fresh: dict[bytes, User], words: list[bytes], place: str, number: int
 ) -> list[str]:
-    """Add the user of a line to those that were read; return what is wrong with it."""
+    """Parse one line, add its user to `new_users`, and return the error messages."""
     quotes = odd_quotes(b" ".join(words))
     if quotes is not None:
         return [f"{place}: {quotes.reason}: write {quotes.value} without any. "]

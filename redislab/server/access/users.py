@@ -1,9 +1,9 @@
-"""Users and what they may do: the model behind the ACL commands (`src/acl.c` of Redis 7.0).
+"""ACL users, selectors and permission checks (`src/acl.c` of Redis 7.0).
 
-A user has passwords and one or more selectors, the first of which is its own ("root"). A request
-is allowed if one selector allows all of it: the command, each key, each channel. Rules are the
-words of ACL SETUSER (`+get`, `~key:*`, `>password`); `User.apply` takes one, `User.describe` writes
-them.
+A user has passwords and one or more selectors, the first of which is the root selector. A request
+is allowed if a single selector allows the command and all its keys and channels. Rules are the
+arguments of ACL SETUSER (`+get`, `~key:*`, `>password`); `User.apply` applies one, and
+`User.describe` serializes them.
 """
 
 from __future__ import annotations
@@ -17,12 +17,12 @@ from redislab.server.facts.keys import find_keys, has_keys
 from redislab.wire.requests import split_words
 
 READ, WRITE = 1, 2
-# Why a request is denied, mildest last: of several selectors the reason furthest on is told.
+# Results of a permission check. If several selectors deny a request, the highest is reported.
 ALLOWED, DENIED_COMMAND, DENIED_KEY, DENIED_CHANNEL, DENIED_AUTH = range(5)
 
 _WRITING = frozenset({"insert", "delete", "update"})
-# Where the channels of a command stand: the first position, whether all that follow are channels
-# too, and whether they are patterns.
+# A command's channel arguments: the first position, whether all later arguments are channels too,
+# and whether they are patterns.
 _CHANNELS = {
     b"publish": (1, False, False),
     b"spublish": (1, False, False),
@@ -41,19 +41,19 @@ _PATTERN_AFTER_ALL = (
 
 
 class RuleError(Exception):
-    """A rule that ACL SETUSER refuses; the text is what Redis says of it."""
+    """An invalid ACL rule, with Redis's error message."""
 
 
 class Selector:
-    """A set of permissions: commands, keys, channels.
+    """A set of permissions for commands, keys and channels.
 
     Attributes:
-        catalog: all commands that there are.
-        commands: full names of the commands allowed.
-        future: whether commands unknown today are allowed: rules began with `+@all`.
-        first_args: of a command that is denied, the first arguments it may have nevertheless.
-        patterns: key patterns with READ, WRITE or both; None stands for every key.
-        channels: channel patterns; None stands for every channel.
+        catalog: All known commands.
+        commands: The full names of the allowed commands.
+        allows_future_commands: Whether commands added later are allowed too (`+@all`).
+        first_args: For denied commands, the first arguments that are still allowed.
+        patterns: Key patterns mapped to READ, WRITE or both; None means all keys.
+        channels: Channel patterns; None means all channels.
     """
 
     def __init__(self, *, every_channel: bool = False, catalog: Catalog = COMMANDS) -> None:
@@ -66,7 +66,7 @@ class Selector:
 
     @property
     def unrestricted(self) -> bool:
-        """Whether it allows everything."""
+        """Whether the selector allows everything."""
         return (
             self.future
             and self.patterns is None
@@ -75,7 +75,7 @@ class Selector:
         )
 
     def copy(self) -> Selector:
-        """An equal selector of its own."""
+        """Return a deep copy."""
         twin = Selector(catalog=self.catalog)
         twin.commands = self.commands.copy()
         twin.future = self.future
@@ -87,7 +87,7 @@ class Selector:
     # -- questions -----------------------------------------------------------------------------
 
     def check(self, fact: CommandFact, args: Sequence[bytes]) -> tuple[int, int]:
-        """Why a request is denied, and the position of the argument at fault."""
+        """Return ALLOWED or the reason for denial, and the offending argument's position."""
         if fact.name not in self.commands and "no_auth" not in fact.flags:
             words = self.first_args.get(fact.name)
             if words is None or len(args) < 2 or args[1].lower() not in words:
@@ -104,7 +104,7 @@ class Selector:
         return ALLOWED, 0
 
     def allows_key(self, key: bytes, use: int) -> bool:
-        """Whether a key may be used so (READ, WRITE, both, or 0 for its name alone)."""
+        """Return whether a key allows this access: READ, WRITE, both, or 0 for its name only."""
         return self.patterns is None or any(
             allowed & use == use and matches(pattern, key)
             for pattern, allowed in self.patterns.items()
@@ -124,7 +124,7 @@ class Selector:
         """Apply one rule.
 
         Raises:
-            RuleError: it is none.
+            RuleError: The rule is invalid.
         """
         lowered = rule.lower()
         if lowered in {b"allkeys", b"~*"}:
@@ -171,7 +171,7 @@ class Selector:
             self.allow(command, allowed)
 
     def _allow_part(self, name: bytes) -> None:
-        """`+container|subcommand`, or `+command|first-argument`."""
+        """Apply `+container|subcommand` or `+command|first-argument`."""
         container, _, part = name.rpartition(b"|")
         fact = self.catalog.get(container)
         if fact is None:
@@ -195,7 +195,7 @@ class Selector:
         if use:
             letters = use[1:].upper()
             if letters not in {b"R", b"W", b"RW", b"WR"}:
-                raise RuleError(SYNTAX)  # that there is no pattern is none, as in Redis
+                raise RuleError(SYNTAX)  # a missing pattern is not an error, as in Redis
             allowed = (READ if b"R" in letters else 0) | (WRITE if b"W" in letters else 0)
         if has_spaces(pattern):
             raise RuleError(SYNTAX)
@@ -211,7 +211,7 @@ class Selector:
     # -- descriptions --------------------------------------------------------------------------
 
     def describe(self) -> bytes:
-        """Its rules in one line."""
+        """Serialize the selector's rules as one line."""
         keys = self.describe_keys()
         channels = self.describe_channels()
         if self.channels is not None:
@@ -219,23 +219,23 @@ class Selector:
         return b" ".join(part for part in (keys, channels, self.describe_commands()) if part)
 
     def describe_keys(self) -> bytes:
-        """The rules about keys."""
+        """Serialize the key rules."""
         if self.patterns is None:
             return b"~*"
         prefixes = {READ: b"%R~", WRITE: b"%W~", READ | WRITE: b"~"}
         return b" ".join(prefixes[use] + pattern for pattern, use in self.patterns.items())
 
     def describe_channels(self) -> bytes:
-        """The rules about channels."""
+        """Serialize the channel rules."""
         if self.channels is None:
             return b"&*"
         return b" ".join(b"&" + pattern for pattern in self.channels)
 
     def describe_commands(self) -> bytes:
-        """The rules about commands: `+@all` or `-@all`, then what differs, categories first.
+        """Serialize the command rules: `+@all` or `-@all`, then categories, then commands.
 
-        Categories are chosen greedily, the one that is off for the fewest commands first, as long
-        as it is right for more commands than it is wrong for; single commands correct the rest.
+        Categories are chosen greedily, fewest mismatches first, as long as they match more commands
+        than they mismatch. Rules for individual commands correct the rest.
         """
         adding = not self.future
         rules = [b"-@all" if adding else b"+@all"]
@@ -273,10 +273,10 @@ class Selector:
 
 
 class User:
-    """A user. The one named `default` is who a client is before it says more.
+    """An ACL user. Clients that have not authenticated use the one named `default`.
 
     Attributes:
-        plain: may do everything, so that nothing needs to be asked.
+        unrestricted: Whether the user may do everything, so permission checks can be skipped.
     """
 
     def __init__(
@@ -294,7 +294,7 @@ class User:
 
     @classmethod
     def default(cls, catalog: Catalog = COMMANDS) -> User:
-        """The default user as it is before any configuration."""
+        """Create the default user with its initial, unrestricted rules."""
         user = cls(b"default", catalog=catalog)
         for rule in (b"+@all", b"~*", b"&*", b"on", b"nopass"):
             user.apply(rule)
@@ -306,7 +306,7 @@ class User:
         return self.selectors[0]
 
     def take(self, other: User) -> None:
-        """Become equal to another user."""
+        """Copy another user's flags, passwords and selectors."""
         self.enabled, self.no_password = other.enabled, other.no_password
         self.sanitize = other.sanitize
         self.passwords = other.passwords.copy()
@@ -316,13 +316,13 @@ class User:
     # -- questions -----------------------------------------------------------------------------
 
     def accepts(self, password: bytes) -> bool:
-        """Whether one may log in as this user with this password."""
+        """Return whether the user is enabled and the password is valid."""
         if not self.enabled:
             return False
         return self.no_password or digest(password) in self.passwords
 
     def check(self, fact: CommandFact, args: Sequence[bytes]) -> tuple[int, int]:
-        """Why a request is denied (ALLOWED if it is not), and the argument at fault."""
+        """Return ALLOWED or the reason for denial, and the offending argument's position."""
         worst = (DENIED_COMMAND, 0)
         for selector in self.selectors:
             verdict = selector.check(fact, args)
@@ -332,7 +332,7 @@ class User:
         return worst
 
     def may_read_every_key(self, fact: CommandFact) -> bool:
-        """Whether a command that this user may run may read whatever key it likes."""
+        """Return whether one selector allows both this command and reading all keys."""
         return any(
             fact.name in each.commands and (each.patterns is None or _reads_all(each.patterns))
             for each in self.selectors
@@ -341,10 +341,10 @@ class User:
     # -- rules ---------------------------------------------------------------------------------
 
     def apply(self, rule: bytes) -> None:
-        """Apply one rule of ACL SETUSER; an empty one changes nothing.
+        """Apply one rule of ACL SETUSER; an empty rule is ignored.
 
         Raises:
-            RuleError: it is none.
+            RuleError: The rule is invalid.
         """
         lowered = rule.lower()
         if lowered in {b"on", b"off"}:
@@ -396,7 +396,7 @@ class User:
     # -- descriptions --------------------------------------------------------------------------
 
     def flags(self) -> list[bytes]:
-        """Its flags as ACL GETUSER lists them."""
+        """Return the user's flags as ACL GETUSER lists them."""
         flags = [b"on" if self.enabled else b"off"]
         if self.no_password:
             flags.append(b"nopass")
@@ -405,7 +405,7 @@ class User:
         return flags
 
     def describe(self) -> bytes:
-        """Its rules in one line, as in the configuration file."""
+        """Serialize the user's rules as one line, as in the configuration file."""
         parts = [*self.flags(), *(b"#" + password for password in self.passwords)]
         parts.append(self.root.describe())
         parts += [b"(" + selector.describe() + b")" for selector in self.selectors[1:]]
@@ -417,7 +417,7 @@ def _reads_all(patterns: dict[bytes, int]) -> bool:
 
 
 def sort_refusal(user: User, fact: CommandFact, args: Sequence[bytes]) -> str | None:
-    """Why SORT may not look at keys by pattern, which no permission for its own key allows."""
+    """Return an error if SORT uses BY or GET patterns without read access to all keys."""
     if fact.name not in {b"sort", b"sort_ro"} or user.may_read_every_key(fact):
         return None
     words = iter(args[2:])
@@ -432,10 +432,10 @@ def sort_refusal(user: User, fact: CommandFact, args: Sequence[bytes]) -> str | 
 
 
 def merge_selectors(rules: Sequence[bytes]) -> tuple[list[bytes], bytes | None]:
-    """Join rules in parentheses that were sent as several words.
+    """Join parenthesized selectors that were split across several arguments.
 
     Returns:
-        The rules, and the word whose parenthesis was not closed, or None.
+        The rules, and the argument with an unclosed parenthesis or None.
     """
     merged: list[bytes] = []
     opened: list[bytes] = []
@@ -451,15 +451,15 @@ def merge_selectors(rules: Sequence[bytes]) -> tuple[list[bytes], bytes | None]:
 
 
 def key_use(flags: Sequence[str]) -> int:
-    """What a command does to a key, from the flags of its key spec."""
+    """Convert key spec flags to the READ and WRITE permissions they require."""
     return (READ if "access" in flags else 0) | (WRITE if _WRITING.intersection(flags) else 0)
 
 
 def digest(password: bytes) -> bytes:
-    """A password as it is kept: SHA-256 in hexadecimal."""
+    """Return a password's SHA-256 hash in hexadecimal, as it is stored."""
     return sha256(password).hexdigest().encode()
 
 
 def has_spaces(text: bytes) -> bool:
-    """Whether a name or pattern has white space or a null in it."""
+    """Return whether a name or pattern contains whitespace or a NUL byte."""
     return any(byte in b" \t\n\v\f\r\0" for byte in text)

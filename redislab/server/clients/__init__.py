@@ -1,6 +1,6 @@
-"""Clients as the server sees them.
+"""Server-side client state, commands and limits.
 
-`client.py` is what is known of one. `connection.py` has the commands about one's own connection,
-`commands.py` those about all of them. `limits.py` and `memory.py` say what a client may take up,
-and `tracking.py` tells clients when keys that they have cached change.
+`client.py` holds the state of a client. `connection.py` has the connection commands, and
+`commands.py` the CLIENT command. `limits.py` and `memory.py` limit the resources that clients use,
+and `tracking.py` sends invalidations for client-side caching.
 """

@@ -1,7 +1,7 @@
-"""What the server knows of one client (`struct client` of `src/server.h` in Redis 7.0).
+"""The server-side state of one client (`struct client` in `src/server.h` of Redis 7.0).
 
-A `Client` is state only. Its connection is a `Session`; a client without one runs the commands of a
-script or of the command line inside the node.
+A `Client` only holds state; its connection is a `Session`. A client without a session runs commands
+inside the node, for a script or the command line.
 """
 
 from __future__ import annotations
@@ -24,17 +24,18 @@ class Client(Caller):
     """One client of a node.
 
     Attributes:
-        plain: no special state: authenticated, not in MULTI, not a RESP2 subscriber, replies on,
-            no tracking, allowed everything. While it holds, a session runs the client's commands
-            without further questions; whoever changes one of those states calls `refresh`.
-        watched: the keys under WATCH, each with whether it was expired already at that time.
-        reply_mode: "on", "off", "skip" (the next reply) or "skip-next": CLIENT REPLY.
-        postponed: held back by CLIENT PAUSE or a sleeping node, not by a blocking command.
-        replica: what is known of it as a replica, once it has behaved like one.
-        is_master: it stands for this node's master, whose stream is applied through it.
-        waits_itself: it has no connection, and who runs its commands waits for its slow scripts.
-        write_offset: where the stream was after its last write; WAIT waits for that.
-        soft_limit_since: when its output went over the soft limit, on the loop's clock.
+        plain: Whether the client can use the fast path: authenticated, not in MULTI, not a RESP2
+            subscriber, replies on, no tracking, and an unrestricted user. Code that changes any of
+            these must call `refresh`.
+        watched: The watched keys, each with whether it was already expired at WATCH.
+        reply_mode: The CLIENT REPLY mode: "on", "off", "skip" (the next reply) or "skip-next".
+        postponed: Whether CLIENT PAUSE or a sleeping node is delaying the client.
+        replica: The replica state, once the client has acted as a replica.
+        is_master: Whether the client applies the replication stream from this node's master.
+        awaits_slow_scripts: Whether the code that drives this connectionless client awaits its slow
+            scripts.
+        write_offset: The replication offset after the client's last write, used by WAIT.
+        soft_limit_since: The loop time at which the output exceeded the soft limit.
     """
 
     __slots__ = (
@@ -103,13 +104,13 @@ class Client(Caller):
         self.reset()
 
     def reset(self) -> None:
-        """Back to the state of a new connection, as RESET does; subscriptions are left to it."""
+        """Restore the state of a new connection; RESET clears subscriptions separately."""
         self.db = self.engine.databases[0]
         self.resp = 2
         self.user: User = self.node.acl.default
         self.authenticated = self.user.no_password and self.user.enabled
         self.multi: list[tuple[Entry, list[bytes]]] | None = None
-        self.multi_bytes = 0  # of the words in `multi`
+        self.multi_bytes = 0  # the size of the arguments in `multi`
         self.multi_failed = False
         self.dirty_watch = False
         self.tracker: Tracker | None = None
@@ -118,7 +119,7 @@ class Client(Caller):
         self.refresh()
 
     def refresh(self) -> None:
-        """Work out again whether the client is plain."""
+        """Recompute `plain`."""
         locked_out = self.must_authenticate
         self.plain = (
             not locked_out
@@ -135,18 +136,18 @@ class Client(Caller):
 
     @property
     def must_authenticate(self) -> bool:
-        """Whether a password is asked for and the client has not given one."""
+        """Whether a password is required and the client has not authenticated."""
         default = self.node.acl.default
         return not self.authenticated and not (default.no_password and default.enabled)
 
     @property
     def subscribed(self) -> int:
-        """How many channels and patterns the client listens to."""
+        """The number of subscribed channels and patterns."""
         return len(self.channels) + len(self.patterns) + len(self.shard_channels)
 
     @property
     def kind(self) -> str:
-        """The class that limits and CLIENT LIST TYPE go by: normal, pubsub, replica, master."""
+        """The client type for limits and CLIENT LIST TYPE: normal, pubsub, replica or master."""
         if self.is_replica:
             return "replica"
         if self.is_master:
@@ -155,23 +156,23 @@ class Client(Caller):
 
     @property
     def is_replica(self) -> bool:
-        """Whether it follows this node's stream, or is about to."""
+        """Whether the client is a replica of this node, or is becoming one."""
         return self.replica is not None and self.replica.state is not State.NONE
 
     @property
     def local(self) -> bool:
-        """Whether it connected from this machine."""
+        """Whether the client connected from this machine."""
         return self.unix_socket or self.address.startswith(("127.", "[::1]"))
 
     def send(self, data: bytes) -> None:
-        """Send bytes out of turn: messages, invalidations, the reply of a blocked command.
+        """Send out-of-band data: messages, invalidations, or the reply to a blocked command.
 
-        CLIENT REPLY has no say in these.
+        CLIENT REPLY does not suppress it.
         """
         if self.session is not None:
             self.session.send(data)
 
     def close_soon(self) -> None:
-        """End the connection once what was answered is written."""
+        """Close the connection after the pending replies are written."""
         self.close_after_reply = True
         self.refresh()

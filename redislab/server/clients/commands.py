@@ -1,7 +1,7 @@
-"""The CLIENT command, but for tracking: who is connected, and what to do about it.
+"""The CLIENT command, except its tracking subcommands: list, kill, pause and unblock clients.
 
-Follows `clientCommand` and `catClientInfoString` in `src/networking.c` of Redis 7.0. Sizes of
-buffers are those of our own buffers: we keep no spare room, so `qbuf-free` is 0.
+Follows `clientCommand` and `catClientInfoString` in `src/networking.c` of Redis 7.0. Buffer sizes
+are those of redislab's own buffers, which have no spare capacity, so `qbuf-free` is 0.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 from redislab.engine.errors import CommandError, shown, syntax_error
 from redislab.engine.table import Reply, command
 from redislab.server.arguments import integer_argument, timeout_seconds
-from redislab.server.clients import tracking  # registers CLIENT TRACKING and its kin
+from redislab.server.clients import tracking  # registers the tracking subcommands
 from redislab.server.clients.memory import REPLY_BUFFER_BYTES, held_by
 from redislab.server.help import help_reply, unknown_form
 from redislab.server.names import check_name
@@ -73,11 +73,11 @@ _KINDS = {
 
 
 def describe(client: Client, args: Sequence[bytes] = ()) -> str:
-    """One line of CLIENT LIST.
+    """Format one line of CLIENT LIST.
 
     Args:
-        client: the client.
-        args: the command that runs for it.
+        client: The client.
+        args: The command that the client is running.
     """
     session = client.session
     now = client.node.loop_time()
@@ -144,7 +144,7 @@ def _flags(client: Client) -> str:
 
 
 def _descriptor(transport: Transport | None) -> int:
-    """The connection's file descriptor; -1 where there is none, as in a simulation."""
+    """Return the connection's file descriptor, or -1 if it has none, as in a simulation."""
     socket = None if transport is None else transport.get_extra_info("socket")
     return -1 if socket is None else int(socket.fileno())
 
@@ -199,7 +199,7 @@ def client_setname(c: Client, args: list[bytes]) -> Reply:
 
 @command("client|kill")
 def client_kill(c: Client, args: list[bytes]) -> Reply:
-    """CLIENT KILL address, or CLIENT KILL with filters; the first form spares nobody."""
+    """CLIENT KILL address, or CLIENT KILL with filters; the first form can kill the caller."""
     skip_me = len(args) != 3
     tests: list[Callable[[Client], bool]] = []
     if len(args) == 3:
@@ -239,7 +239,7 @@ def _comes_from(address: bytes) -> Callable[[Client], bool]:
 
 
 def _filter(c: Client, option: bytes, value: bytes) -> Callable[[Client], bool]:
-    """The test that one filter of CLIENT KILL makes."""
+    """Return the predicate for one CLIENT KILL filter."""
     text = value.decode("utf-8", "surrogateescape")
     if option == b"id":
         try:
@@ -293,7 +293,7 @@ def client_unpause(c: Client, args: list[bytes]) -> Reply:
 
 @command("client|reply")
 def client_reply(c: Client, args: list[bytes]) -> Reply:
-    """CLIENT REPLY ON|OFF|SKIP: only ON is answered."""
+    """CLIENT REPLY ON|OFF|SKIP: only ON gets a reply."""
     mode = args[2].lower()
     if mode == b"on":
         c.reply_mode = "on"

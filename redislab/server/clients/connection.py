@@ -33,7 +33,7 @@ _HELLO_NEEDS_AUTH = (
 
 @command("ping")
 def ping(c: Client, args: list[bytes]) -> Reply:
-    """PING [message]: a RESP2 subscriber gets an array, for it can take nothing else."""
+    """PING [message]: a RESP2 subscriber gets an array, the only type it can receive."""
     if len(args) == 1 and c.plain:
         return PONG
     if len(args) > 2:
@@ -52,7 +52,7 @@ def echo(c: Client, args: list[bytes]) -> Reply:
 
 @command("quit")
 def quit_(c: Client, args: list[bytes]) -> Reply:
-    """QUIT: the reply, then the end of the connection."""
+    """QUIT: reply, then close the connection."""
     c.close_soon()
     return OK
 
@@ -83,16 +83,16 @@ def auth(c: Client, args: list[bytes]) -> Reply:
 
 
 def log_in(c: Client, command: bytes, name: bytes, password: bytes) -> None:
-    """Make a client the named user.
+    """Authenticate a client as the named user.
 
     Args:
-        c: the client.
-        command: what it has sent, for the ACL log.
-        name: of the user.
-        password: in clear.
+        c: The client.
+        command: The command name as sent, for the ACL log.
+        name: The username.
+        password: The plaintext password.
 
     Raises:
-        CommandError: WRONGPASS, for a user that is unknown or off and for a wrong password alike.
+        CommandError: WRONGPASS, for an unknown user, a disabled user or a wrong password.
     """
     user = c.node.acl.users.get(name)
     if user is None or not user.accepts(password):
@@ -149,7 +149,7 @@ def _greeting(c: Client) -> bytes:
 
 @command("reset")
 def reset(c: Client, args: list[bytes]) -> Reply:
-    """RESET: forget everything about the connection but the connection itself."""
+    """RESET: reset all connection state without disconnecting."""
     node = c.node
     node.tracking.disable(c)
     discard(c)

@@ -1,7 +1,7 @@
-"""What clients may not exceed: their number, what they send, what they leave unread, their silence.
+"""Client limits: `maxclients`, query and output buffer sizes, and the idle timeout.
 
-Follows `acceptCommonHandler`, `checkClientOutputBufferLimits` and `clientsCronHandleTimeout` of
-`src/networking.c` and `src/server.c` in Redis 7.0.
+Follows `acceptCommonHandler`, `checkClientOutputBufferLimits` and `clientsCronHandleTimeout` in
+`src/networking.c` and `src/server.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from redislab.server.node import Node
     from redislab.server.session import Session
 
-_UNREAD_BEFORE_PASSWORD = 1024  # bytes that a client may leave unread before it has said who it is
+_UNREAD_BEFORE_PASSWORD = 1024  # bytes
 _CLASSES = {"normal": 0, "master": 0, "replica": 1, "pubsub": 2}
 PROTECTED = (
     "DENIED Redis is running in protected mode because protected mode is enabled and no password "
@@ -38,14 +38,14 @@ PROTECTED = (
 
 
 class Limits:
-    """The limits of one node."""
+    """The client limit enforcement of one node."""
 
     def __init__(self, node: Node) -> None:
         self.node = node
         self._closing: dict[Client, None] = {}
 
     def evict_clients(self) -> None:
-        """Close the largest clients if all of them take more than they may."""
+        """Disconnect the largest clients if their total exceeds `maxmemory-clients`."""
         if self.node.config.maxmemory_clients:
             evict_clients(self.node, self._tell_evicted)
 
@@ -53,7 +53,7 @@ class Limits:
         self.node.log.notice(f"Evicting client: {describe(client)}")
 
     def refuses(self, transport: asyncio.Transport) -> str | None:
-        """Why a new connection is refused, or None."""
+        """Return why a new connection is refused, or None to accept it."""
         node = self.node
         if node.stopping:
             return "ERR the server is shutting down"
@@ -69,7 +69,7 @@ class Limits:
         return None
 
     def check_query(self, session: Session) -> None:
-        """Close a client that sends more than it may before anything can be run."""
+        """Disconnect a client whose query buffer exceeds the limit."""
         client = session.client
         held = session.parser.buffered + session.pending_bytes
         self.evict_clients()
@@ -83,7 +83,7 @@ class Limits:
         self.node.close(client)
 
     def check_output(self, session: Session) -> None:
-        """Close a client that leaves too much unread, or somewhat too much for too long."""
+        """Disconnect a client over the hard output limit, or over the soft limit for too long."""
         if self.node.config.maxmemory_clients:
             self.node.loop.call_soon(self.evict_clients)
         client = session.client
@@ -94,7 +94,7 @@ class Limits:
         waiting = session.transport.get_write_buffer_size()
         most = limit.hard_bytes
         if client.replica is not None and client.is_replica:
-            # It may always be as far behind as the backlog reaches.
+            # A replica may always lag by up to the backlog size.
             waiting = client.replica.unread_bytes
             most = max(most, self.node.config.repl_backlog_size) if most else 0
         unknown = client.must_authenticate and waiting > _UNREAD_BEFORE_PASSWORD
@@ -127,7 +127,7 @@ class Limits:
                 node.close(client)
 
     def log_protocol_error(self, client: Client, message: str) -> None:
-        """Tell the log of a client that broke the protocol."""
+        """Log a client's protocol error."""
         if self.node.log.level <= VERBOSE:
             reason = message.removeprefix("Protocol error: ")
             self.node.log(
@@ -143,7 +143,7 @@ class Limits:
             "buffer limits.",
         )
         self.node.stats.limit_disconnections += 1
-        # Whoever sends to many must not lose one of them on the way.
+        # Close later, because the caller may be iterating over clients, as PUBLISH does.
         self._closing[client] = None
         self.node.loop.call_soon(self._close, client)
 
@@ -153,7 +153,7 @@ class Limits:
 
 
 def _is_local(transport: asyncio.Transport) -> bool:
-    """Whether a connection comes from this machine, as far as Redis asks: loopback or a socket."""
+    """Return whether a connection is local as Redis defines it: loopback or a Unix socket."""
     peer = transport.get_extra_info("peername")
     if not isinstance(peer, tuple):
         return True

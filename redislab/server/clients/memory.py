@@ -1,10 +1,9 @@
-"""What clients take of memory, and which of them go when that is too much (`maxmemory-clients`).
+"""Client memory accounting and client eviction (`maxmemory-clients`).
 
 Follows `getClientMemoryUsage` and `evictClients` in `src/networking.c` and `src/server.c` of Redis
-7.0. The sizes of what a client has sent, queued and not read yet are ours; what a client and what
-it watches or listens to takes beside that are the sizes that Redis has for them. Redis looks at the
-sum before every sleep of its loop. Here it is looked at when much comes in or stays unread, and at
-every run of the cron.
+7.0. Input, queued commands and unsent output are measured from redislab's buffers; the overhead of
+a client, its watched keys and its subscriptions uses Redis's sizes. Redis checks the total before
+every event loop sleep. Here it is checked when input or output piles up, and on every cron run.
 """
 
 from __future__ import annotations
@@ -24,14 +23,14 @@ _PREFIX_BYTES = 64
 
 
 class Held(NamedTuple):
-    """Bytes that one client takes.
+    """The memory used by one client, in bytes.
 
     Attributes:
-        query: of what it has sent and what has not run yet.
-        arguments: of the command that runs.
-        queued: of the commands of its transaction.
-        output: of replies that wait for the end of its pipeline, or that its socket does not take.
-        rest: of everything else.
+        query: Received input that has not run yet.
+        arguments: The arguments of the running command.
+        queued: The commands queued in a transaction.
+        output: Replies waiting for the end of the pipeline or for the socket.
+        rest: All other overhead.
     """
 
     query: int
@@ -42,16 +41,16 @@ class Held(NamedTuple):
 
     @property
     def total(self) -> int:
-        """All of it."""
+        """The sum of all parts."""
         return self.query + self.arguments + self.queued + self.output + self.rest
 
 
 def held_by(client: Client, args: Sequence[bytes] = ()) -> Held:
-    """What a client takes.
+    """Return the memory usage of a client.
 
     Args:
-        client: the client.
-        args: the command that runs for it, which is still in its buffer.
+        client: The client.
+        args: The running command, which still counts toward the query buffer.
     """
     session = client.session
     query = output = queued = 0
@@ -71,14 +70,14 @@ def held_by(client: Client, args: Sequence[bytes] = ()) -> Held:
 
 
 class ClientMemory:
-    """The running sum of `held_by` over the clients of a node, replicas aside.
+    """The running total of `held_by` over a node's clients, excluding replicas.
 
-    A session notes its client in `changed` when it may hold more or less than before, so a request
-    pays for those clients only.
+    A session adds its client to `changed` when its usage may have changed, so a request only pays
+    for measuring those clients.
 
     Attributes:
-        total: the sum as of the last `settle`.
-        changed: the clients to measure again.
+        total: The total as of the last `settle`.
+        changed: The clients to measure again.
     """
 
     def __init__(self, node: Node) -> None:
@@ -121,14 +120,14 @@ class ClientMemory:
 
 
 def _request_bytes(args: Sequence[bytes]) -> int:
-    """How long a request was, in the form that client libraries send."""
+    """Return the size of a request in RESP, as client libraries encode it."""
     if not args:
         return 0
     return len(b"*%d\r\n" % len(args)) + sum(len(b"$%d\r\n\r\n" % len(a)) + len(a) for a in args)
 
 
 def limit(node: Node) -> int:
-    """How much all clients may take together; 0 for any amount."""
+    """Return the memory limit for all clients together; 0 means unlimited."""
     config = node.config
     wanted = config.maxmemory_clients
     if wanted < 0:
@@ -137,11 +136,11 @@ def limit(node: Node) -> int:
 
 
 def evict_clients(node: Node, tell: Callable[[Client], None]) -> None:
-    """Close the largest clients until the rest take no more than they may.
+    """Disconnect the largest clients until the rest fit within the limit.
 
     Args:
-        node: the node.
-        tell: called with each client before it is closed.
+        node: The node.
+        tell: Called with each client before it is disconnected.
     """
     most = limit(node)
     if not most:
@@ -152,7 +151,7 @@ def evict_clients(node: Node, tell: Callable[[Client], None]) -> None:
         if client.session is not None and client.kind in {"normal", "pubsub"}
     }
     total = sum(sizes.values())
-    # As in Redis the order within a power of two is that of arrival.
+    # As in Redis, clients in the same power-of-two size bucket go in connection order.
     ordered = sorted(sizes, key=lambda client: -sizes[client].bit_length())
     for client in ordered:
         if total <= most:

@@ -1,9 +1,9 @@
-"""Client-side caching: who has read which key, and word to them when it changes.
+"""Client-side caching: track the keys that clients read and send invalidations.
 
 Follows `src/tracking.c` of Redis 7.0. In the default mode the node remembers the keys that a
-tracking client reads and sends one invalidation when such a key changes; in BCAST mode the client
-is told of every change under its prefixes. A client's own invalidations follow the reply of the
-command that caused them; those of BCAST are gathered until the commands at hand are done.
+tracking client reads, and sends one invalidation when such a key changes. In BCAST mode the client
+is notified of every change under its prefixes. Invalidations caused by a client's own command
+follow that command's reply; BCAST invalidations are batched until the current commands finish.
 """
 
 from __future__ import annotations
@@ -25,18 +25,18 @@ if TYPE_CHECKING:
     from redislab.server.node import Node
 
 CHANNEL = b"__redis__:invalidate"
-_BY_ITSELF = frozenset({b"expired", b"evicted"})  # changes that are no client's
+_BY_ITSELF = frozenset({b"expired", b"evicted"})  # changes not made by a client
 
 
 @dataclass(slots=True)
 class Tracker:
-    """How one client wants to be told.
+    """The CLIENT TRACKING options and state of one client.
 
     Attributes:
-        redirect: the id of the client that gets the messages, 0 for the client itself.
-        prefixes: for BCAST, what it wants to hear of.
-        caching: CLIENT CACHING was given for the next command.
-        broken: the client it redirects to is gone.
+        redirect: The ID of the client that receives the invalidations; 0 for the client itself.
+        prefixes: The key prefixes, in BCAST mode.
+        caching: Whether CLIENT CACHING applies to the next command.
+        broken_redirect: Whether the redirect target has disconnected.
     """
 
     redirect: int = 0
@@ -50,33 +50,33 @@ class Tracker:
 
 
 class Tracking:
-    """What the clients of one node have read.
+    """The tracking table of one node.
 
     Attributes:
-        readers: ids of the clients to be told, by key.
+        readers: The IDs of the clients to notify, by key.
     """
 
     def __init__(self, node: Node) -> None:
         self.node = node
         self.clients: dict[Client, Tracker] = {}
         self.readers: dict[bytes, dict[int, None]] = {}
-        # Changes that BCAST clients are still to be told of, each with the client that made it.
+        # Changed keys not yet sent to BCAST clients, each with the client that changed it.
         self.changes: dict[bytes, Client | None] = {}
-        # Invalidations that wait for the reply of the command at hand; None for all keys.
+        # Invalidations waiting for the current command's reply; None means all keys.
         self.pending: list[bytes | None] = []
 
     @property
     def items(self) -> int:
-        """How many pairs of key and reader are remembered."""
+        """The number of tracked (key, client) pairs."""
         return sum(len(ids) for ids in self.readers.values())
 
     @property
     def prefixes(self) -> int:
-        """How many different prefixes are listened to."""
+        """The number of distinct BCAST prefixes."""
         return len({prefix: None for each in self.clients.values() for prefix in each.prefixes})
 
     def enable(self, client: Client, tracker: Tracker) -> None:
-        """Track for a client."""
+        """Enable tracking for a client."""
         if not self.clients:
             self.node.engine.observers.append(self.on_change)
             self.node.engine.on_flushed = self.on_flush
@@ -84,7 +84,7 @@ class Tracking:
         client.refresh()
 
     def disable(self, client: Client) -> None:
-        """Stop tracking for a client; what it has read is forgotten as keys change."""
+        """Disable tracking for a client; its table entries are dropped lazily as keys change."""
         client.tracker = None
         if self.clients.pop(client, None) is not None and not self.clients:
             self.node.engine.observers.remove(self.on_change)
@@ -94,7 +94,7 @@ class Tracking:
         client.refresh()
 
     def remember(self, client: Client, entry: Entry, args: list[bytes]) -> None:
-        """Remember the keys of a command that has read, or of a script that has called one."""
+        """Track the keys of a read command, or of a script that called one."""
         tracker = client.tracker
         if tracker is None or tracker.bcast:
             return
@@ -107,20 +107,20 @@ class Tracking:
         self.limit()
 
     def after_command(self, client: Client, entry: Entry, args: list[bytes], reply: Reply) -> Reply:
-        """The reply of a tracking client's command, and after it the invalidations it caused."""
+        """Return a tracking client's reply followed by the invalidations its command caused."""
         self.end_caching(client, entry)
         if not self.pending or not isinstance(reply, bytes):
             return reply
         return reply + self._take_pending(client)
 
     def end_caching(self, client: Client, entry: Entry | None) -> None:
-        """A request is over, and CLIENT CACHING with it, unless it was any CLIENT or is queued."""
+        """Clear CLIENT CACHING after a request, except after CLIENT or inside MULTI."""
         is_client = entry is not None and entry.name.startswith("client|")
         if client.tracker is not None and client.multi is None and not is_client:
             client.tracker.caching = False
 
     def tell_pending(self, client: Client) -> None:
-        """Tell a client at once what was to wait for a reply."""
+        """Send the pending invalidations immediately instead of after a reply."""
         if self.pending:
             client.send(self._take_pending(client))
 
@@ -129,7 +129,7 @@ class Tracking:
         return b"".join([self._message(client, key) for key in pending])
 
     def on_change(self, db: Keyspace, event: bytes, key: bytes) -> None:
-        """A key has changed."""
+        """Invalidate a changed key and queue it for BCAST clients."""
         if event == REPLACED:
             return
         author = None if event in _BY_ITSELF else self.node.current
@@ -140,7 +140,7 @@ class Tracking:
         self.invalidate(key, author)
 
     def invalidate(self, key: bytes, author: Client | None) -> None:
-        """Tell the readers of a key, its author apart, that it is not what they have read."""
+        """Send an invalidation to a key's readers, skipping `author` if it uses NOLOOP."""
         for client_id in self.readers.pop(key, ()):
             client = self.node.clients.get(client_id)
             tracker = None if client is None else client.tracker
@@ -154,7 +154,7 @@ class Tracking:
                 self._send(client, key)
 
     def on_flush(self) -> None:
-        """A database was emptied: every tracking client is told to forget all keys."""
+        """Invalidate all keys for every tracking client after a database is flushed."""
         for client in list(self.clients):
             if client is self.node.current:
                 self.pending.append(None)
@@ -182,7 +182,7 @@ class Tracking:
         self._deliver(client, None if key is None else bulks([key]))
 
     def _message(self, client: Client, key: bytes | None) -> bytes:
-        """An invalidation for the client itself, or nothing where its protocol has no pushes."""
+        """Return an invalidation push for the client; empty if it redirects or uses RESP2."""
         tracker = client.tracker
         if tracker is not None and tracker.redirect:
             self._send(client, key)
@@ -213,7 +213,7 @@ class Tracking:
             reader.send(push((bulk(b"message"), bulk(CHANNEL), body), 2))
 
     def limit(self) -> None:
-        """Keep to tracking-table-max-keys: keys too many are declared changed."""
+        """Enforce `tracking-table-max-keys` by invalidating the excess keys."""
         most = self.node.config.tracking_table_max_keys
         while most and len(self.readers) > most:
             self.invalidate(next(iter(self.readers)), None)
@@ -326,7 +326,7 @@ def client_caching(c: Client, args: list[bytes]) -> Reply:
 
 @command("client|getredir")
 def client_getredir(c: Client, args: list[bytes]) -> Reply:
-    """CLIENT GETREDIR: the client the invalidations go to, 0 for none, -1 without tracking."""
+    """CLIENT GETREDIR: the redirect target's ID, 0 for none, or -1 if tracking is off."""
     if len(args) != 2:
         raise unknown_form(args)
     return integer(-1 if c.tracker is None else c.tracker.redirect)

@@ -1,7 +1,7 @@
-"""`redis.conf` and CONFIG.
+"""Server configuration: `redis.conf` and the CONFIG command.
 
-`directives.py` lists the directives, `kinds.py` says what values they take, and `values.py` names
-them for the type checker. `config.py` holds the settings of a node, `file.py` reads a file of them
-and `rewrite.py` writes it back. `commands.py` has CONFIG, and `live.py` puts a changed setting into
-effect.
+`directives.py` lists the directives, `value_types.py` defines their value types, and `values.py`
+declares them for the type checker. `config.py` holds a node's settings, `file.py` parses a
+configuration file and `rewrite.py` writes it back. `commands.py` implements CONFIG, and `apply.py`
+applies changed settings to a running node.
 """

@@ -37,8 +37,8 @@ def config_get(c: Client, args: list[bytes]) -> bytes:
 def config_set(c: Client, args: list[bytes]) -> Reply:
     """CONFIG SET directive value [directive value ...].
 
-    Of a port or an address it is known a moment later whether one can listen there; a transaction
-    does not wait for that.
+    Changing a port or address rebinds asynchronously. The reply waits for the result, except in a
+    transaction.
     """
     if len(args) % 2:
         raise syntax_error()
@@ -98,5 +98,5 @@ def config_help(c: Client, args: list[bytes]) -> bytes:
 
 
 def is_local(c: Client) -> bool:
-    """Whether a client is on this machine: what `local` means in the protection directives."""
+    """Return whether a client counts as `local` for the `enable-*` protection directives."""
     return c.session is None or c.address.startswith(("127.", "[::1]", "::1", "/"))

@@ -1,9 +1,8 @@
-"""The configuration of a node: read from redis.conf, changed by CONFIG SET, written back.
+"""`Config`: a node's settings, read from redis.conf and changed by CONFIG SET.
 
-Follows `src/config.c` of Redis 7.0. Which directives there are is told in `directives.py`, how
-their values are read in `kinds.py`, how files and the command line are read in
-`file.py`, and how a file is rewritten in `rewrite.py`. The commands are in
-`commands.py`.
+Follows `src/config.c` of Redis 7.0. `directives.py` lists the directives, `value_types.py` parses
+their values, `file.py` parses files and the command line, `rewrite.py` rewrites a file, and
+`commands.py` has the commands.
 """
 
 from __future__ import annotations
@@ -47,11 +46,11 @@ BACKLOG_LEAST = 16 * 1024  # bytes
 
 
 class StillLoadingError(Exception):
-    """A directive cannot be changed while data are loaded."""
+    """A directive cannot be changed while the dataset is loading."""
 
 
 class ListenAddress(NamedTuple):
-    """An address to listen on; one that is not required may be missing on this machine."""
+    """An address to listen on; if it is not required, it may be unavailable on this machine."""
 
     host: str
     required: bool
@@ -61,14 +60,15 @@ class Config(Settings):
     """All settings of one node, as typed attributes: `config.maxclients`, `config.maxmemory`.
 
     Attributes:
-        commands: the commands that a node has, which `user` and `rename-command` are about.
-        usage: what --help prints.
-        file: absolute path of the configuration file, or empty.
-        given: the directives that were given, by name; the values are None.
-        renamed_commands: lower-case name to new name; empty for a command taken away.
-        users: the words of each `user` line, the name first; they are valid.
-        unbuilt_lines: what was accepted but is not built, beside the directives.
-        notes: lines for the log that came up while reading (warnings, role C).
+        commands: The command catalog that `user` and `rename-command` refer to.
+        usage: The text that --help prints.
+        file: The absolute path of the configuration file, or empty.
+        given: The names of the explicitly set directives, as an ordered set.
+        renamed_commands: New names by lowercase original name; empty for a disabled command.
+        users: The validated arguments of each `user` line, starting with the username.
+        unbuilt_lines: Accepted but unimplemented lines that are not directives, such as
+            `loadmodule`.
+        notes: Warnings collected during parsing, to be logged with role C.
     """
 
     commands: ClassVar[Catalog] = COMMANDS
@@ -90,16 +90,16 @@ class Config(Settings):
     def from_args(
         cls, argv: Sequence[str], *, stdin: Callable[[], bytes] | None = None, directory: str = ""
     ) -> Self:
-        """Read a command line without the program's name, as redis-server does.
+        """Parse a redis-server command line, without the program name.
 
         Args:
             argv: `[file] [--directive value ...] [-]`.
-            stdin: reads all of standard input; called if argv asks for it.
-            directory: what relative paths are relative to, by default the working directory.
+            stdin: Reads all of standard input; called if `argv` requests it.
+            directory: The base for relative paths; defaults to the working directory.
 
         Raises:
-            ConfigError: something cannot be read; it says what to print.
-            StartupExit: --help and the like came first.
+            ConfigError: The configuration is invalid; the error carries the text to print.
+            StartupExit: The first argument is --help or a similar option.
         """
         answer_special_options(argv, cls.usage)
         config = cls(directory=directory)
@@ -118,15 +118,15 @@ class Config(Settings):
     def from_mapping(
         cls, mapping: Mapping[str, object], *, file: str = "", directory: str = ""
     ) -> Self:
-        """Settings by name. Values are written as in redis.conf; numbers and bools work too.
+        """Create a configuration from a mapping of redis.conf values, numbers or bools.
 
         Args:
-            mapping: such as `{"port": 6380, "save": "", "appendonly": False}`.
-            file: a configuration file to read first.
-            directory: what relative paths are relative to, by default the working directory.
+            mapping: The settings, such as `{"port": 6380, "save": "", "appendonly": False}`.
+            file: A configuration file to read first.
+            directory: The base for relative paths; defaults to the working directory.
 
         Raises:
-            ConfigError: one of them is no directive or has no such value.
+            ConfigError: A directive is unknown or its value is invalid.
         """
         config = cls(directory=directory)
         text = b""
@@ -142,15 +142,15 @@ class Config(Settings):
 
     @classmethod
     def from_text(cls, text: bytes, *, file: str = "", directory: str = "") -> Self:
-        """Read the lines of a configuration file.
+        """Parse the content of a configuration file.
 
         Args:
-            text: its content.
-            file: where it is, to be rewritten.
-            directory: what relative paths are relative to, by default the working directory.
+            text: The file content.
+            file: The file's path, for CONFIG REWRITE.
+            directory: The base for relative paths; defaults to the working directory.
 
         Raises:
-            ConfigError: one of them cannot be read; it says what to print.
+            ConfigError: A line is invalid; the error carries the text to print.
         """
         config = cls(directory=directory)
         config.file = config.absolute(file) if file else ""
@@ -160,16 +160,16 @@ class Config(Settings):
     # -- values ----------------------------------------------------------------------------------
 
     def value(self, name: str) -> object:
-        """The value of a directive by its name or its older name."""
+        """Return a directive's value, by name or alias."""
         return self.__dict__[DIRECTIVES[name].attribute]
 
     def show(self, name: str) -> bytes:
-        """The value as CONFIG GET answers it."""
+        """Format a directive's value for CONFIG GET."""
         directive = DIRECTIVES[name]
         return directive.kind.show(self.__dict__[directive.attribute])
 
     def matching(self, patterns: Iterable[bytes]) -> dict[bytes, bytes]:
-        """Names and values for CONFIG GET; hidden directives by their exact name only."""
+        """Return names and values for CONFIG GET; hidden directives need their exact name."""
         found: dict[bytes, bytes] = {}
         seen: set[str] = set()
         for pattern in patterns:
@@ -187,54 +187,54 @@ class Config(Settings):
         return found
 
     def absolute(self, path: str) -> str:
-        """A path seen from `dir`, without `.` and `..`."""
-        # A simulated disk has the paths of Unix, on whichever system the simulation runs.
+        """Resolve a path relative to `dir` and normalize it."""
+        # A simulated disk uses POSIX paths on every platform.
         if self.dir.startswith("/"):
             return posixpath.normpath(posixpath.join(self.dir, path))
         return os.path.normpath(Path(self.dir, path))
 
     def store(self, directive: Directive, value: object) -> None:
-        """Set a value without asking or telling anybody."""
+        """Set a value without validation or callbacks."""
         self.__dict__[directive.attribute] = value
 
     def take_sentinel_line(self, line: SentinelLine) -> None:
-        """A line `sentinel ...`, which only a Sentinel has.
+        """Handle a `sentinel ...` line, which only a Sentinel's configuration accepts.
 
         Raises:
-            RefusedError: with Redis's words.
+            RefusedError: The line is rejected, with Redis's error message.
         """
         raise RefusedError("sentinel directive while not in sentinel mode")
 
     def settle(self) -> None:
-        """Bring values that Redis takes from a wider range into the range that works."""
+        """Clamp values that Redis accepts from a wider range than it supports."""
         self.hz = min(max(self.hz, HZ_LEAST), HZ_MOST)
 
     # -- changes ---------------------------------------------------------------------------------
 
     def on_change(self, name: str, callback: Callable[[], None]) -> None:
-        """Call back after CONFIG SET has changed a directive.
+        """Register a callback that runs after CONFIG SET changes a directive.
 
-        The callback may raise `RefusedError` with Redis's words: then everything that the same
-        CONFIG SET changed is changed back, and the callbacks are called again.
+        The callback may raise `RefusedError` with Redis's error message. All changes of that CONFIG
+        SET are then rolled back, and the callbacks run again.
         """
         self._listeners.setdefault(DIRECTIVES[name].name, []).append(callback)
 
     def change(
         self, pairs: Sequence[tuple[str, bytes]], *, local: bool = True, loading: bool = False
     ) -> list[str]:
-        """Set directives as CONFIG SET does: all of them or none.
+        """Set directives atomically, as CONFIG SET does.
 
         Args:
-            pairs: names as the client spelled them, and values.
-            local: whether the client is on this machine.
-            loading: whether the node loads data.
+            pairs: (name, value) pairs, with names as the client spelled them.
+            local: Whether the client is on this machine.
+            loading: Whether the node is loading its dataset.
 
         Returns:
-            The names of those that changed.
+            The names of the directives that changed.
 
         Raises:
-            StillLoadingError: one of them may not be changed while data are loaded.
-            RefusedError: with the text of the error reply, without its `ERR`.
+            StillLoadingError: A directive cannot be changed during loading.
+            RefusedError: The change is rejected; the message is the error reply without `ERR`.
         """
         chosen = self._choose([name for name, _ in pairs], local=local, loading=loading)
         before = {d.name: self.value(d.name) for _, d in chosen}
@@ -259,20 +259,20 @@ class Config(Settings):
         return changed
 
     def values(self, names: Sequence[str]) -> dict[str, object]:
-        """The values of directives that are known, to be put back."""
+        """Return the current values of the known directives among `names`, for `roll_back`."""
         known = [DIRECTIVES[name.lower()] for name in names if name.lower() in DIRECTIVES]
         return {directive.name: self.value(directive.name) for directive in known}
 
     def put_back(self, before: Mapping[str, object], name: str, reason: str) -> RefusedError:
-        """Change everything back, for what CONFIG SET has set does not work after all.
+        """Roll back a CONFIG SET whose new values failed to take effect.
 
         Args:
-            before: the values from before.
-            name: the directive at fault.
-            reason: what is wrong, in Redis's words.
+            before: The previous values.
+            name: The failing directive.
+            reason: Redis's error message.
 
         Returns:
-            What CONFIG SET answers.
+            The error for CONFIG SET to reply with.
         """
         changed = [each for each, value in before.items() if self.value(each) != value]
         self._restore(before)
@@ -283,11 +283,11 @@ class Config(Settings):
     def _choose(
         self, names: Sequence[str], *, local: bool, loading: bool
     ) -> list[tuple[str, Directive]]:
-        """The directives that names mean.
+        """Look up the named directives and check that they may be set.
 
         Raises:
-            StillLoadingError: one may not be set while data are loaded.
-            RefusedError: one is unknown, may not be set, or comes twice.
+            StillLoadingError: A directive cannot be set during loading.
+            RefusedError: A directive is unknown, immutable, protected or repeated.
         """
         chosen: list[tuple[str, Directive]] = []
         for name in names:
@@ -313,7 +313,7 @@ class Config(Settings):
             self.store(DIRECTIVES[name], value)
 
     def _apply(self, name: str) -> None:
-        """Tell whoever listens that a directive has changed."""
+        """Clamp a changed directive and run its callbacks."""
         self.settle()
         if name == "repl-backlog-size":
             self.repl_backlog_size = max(self.repl_backlog_size, BACKLOG_LEAST)
@@ -326,7 +326,7 @@ class Config(Settings):
 
     @property
     def listen_addresses(self) -> list[ListenAddress]:
-        """The addresses of `bind` as hosts that asyncio takes; `*` is all of them."""
+        """The `bind` addresses as asyncio hosts; `*` means all interfaces."""
         found: list[ListenAddress] = []
         for address in self.bind:
             required = not address.startswith("-")
@@ -336,7 +336,7 @@ class Config(Settings):
         return found
 
     def unbuilt(self) -> list[str]:
-        """What was asked for but is not built, by the names of the directives."""
+        """Return the names of the configured directives that are not implemented."""
         asked = [
             name
             for name in self.given
@@ -345,12 +345,12 @@ class Config(Settings):
         return asked + list(self.unbuilt_lines)
 
     def warnings(self) -> list[str]:
-        """Lines for the log of a node that starts: one for each directive without effect."""
+        """Return a startup warning for each configured directive that has no effect."""
         return [no_effect(name) for name in self.unbuilt()]
 
 
 def no_effect(name: str) -> str:
-    """The warning about a directive that is accepted and does nothing."""
+    """Return the warning for a directive that is accepted but not implemented."""
     return f"WARNING: '{name}' is accepted but has no effect: it is not built yet in redislab."
 
 

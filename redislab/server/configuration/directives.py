@@ -1,22 +1,22 @@
-"""Every directive of Redis 7.0: type, default, bounds, and what may be done to it.
+"""The table of all Redis 7.0 directives: type, default, bounds and flags.
 
-The table below is the one place that knows them (`static_configs` in `src/config.c`). A line is
+This table is their only definition (`static_configs` in `src/config.c`). Each line is
 
-    name/older-name  type  default  flags
+    name/alias  type  default  flags
 
-with two spaces or more between the parts and `-` for an empty default. Types: `bool`; `text`, or
-`text?` where empty means "not set", or `password`, which may also hold NUL bytes;
-`a|b|c` for a choice, `any:a|b` for several of them;
-`int`, `memory` (5mb), `percent` (memory or 5%) and `octal` with bounds, with a `u` in front for
-numbers that Redis keeps unsigned; the rest are kinds of their own in `kinds.py`.
+with at least two spaces between fields and `-` for an empty default. The types are `bool`; `text`;
+`text?`, where empty means "not set"; `password`, which may also contain NUL bytes; `a|b|c` for a
+choice and `any:a|b` for several; and `int`, `memory` (5mb), `percent` (memory or 5%) and `octal`,
+with bounds and a `u` prefix if Redis stores them unsigned. The other types have their own classes
+in `value_types.py`.
 
-Flags: `immutable` (CONFIG SET refuses), `protected` (refused unless enable-protected-configs allows
-it), `settled` (refused while data are loaded), `hidden` (CONFIG GET shows it by its exact name
-only), `sensitive` (a secret: kept out of MONITOR and the slow log), `unbuilt` (accepted, but the
-part of Redis it steers is not built here).
+The flags are `immutable` (rejected by CONFIG SET), `protected` (rejected unless
+enable-protected-configs allows it), `deny-loading` (rejected during loading), `hidden` (CONFIG GET
+needs the exact name), `sensitive` (redacted in MONITOR and the slow log) and `unbuilt` (accepted,
+but the feature is not implemented).
 
-One default is ours: `bind` is the loopback interface, where Redis without a file listens to all
-the world and counts on its protected mode.
+One default differs from Redis: `bind` is the loopback interface, whereas Redis without a
+configuration file listens on all interfaces and relies on protected mode.
 """
 
 from __future__ import annotations
@@ -48,12 +48,19 @@ from redislab.server.configuration.kinds import (
 
 @dataclass(frozen=True, slots=True)
 class Directive:
-    """One directive.
+    """The definition of one configuration directive.
 
     Attributes:
-        name: its name; `alias` an older one, or empty.
-        kind: its type.
-        default: the value without any configuration.
+        name: The canonical name.
+        alias: An older name, or empty.
+        kind: The value type.
+        default: The default value.
+        immutable: Whether CONFIG SET rejects it.
+        protected: Whether CONFIG SET requires `enable-protected-configs`.
+        deny_loading: Whether CONFIG SET rejects it while the dataset is loading.
+        hidden: Whether CONFIG GET requires the exact name.
+        sensitive: Whether the value is redacted in MONITOR and the slow log.
+        unimplemented: Whether it is accepted but has no effect.
     """
 
     name: str
@@ -69,11 +76,11 @@ class Directive:
 
     @property
     def attribute(self) -> str:
-        """Its name as an attribute of `Config`."""
+        """The name of the corresponding `Config` attribute."""
         return self.name.replace("-", "_")
 
 
-# Lines that older files may have, accepted and ignored, with one word after the name.
+# Obsolete directives with one argument, accepted and ignored.
 FORGOTTEN: Final = frozenset(
     {"list-max-ziplist-entries", "list-max-ziplist-value", "lua-replicate-commands"}
 )
@@ -285,7 +292,7 @@ _CHOICES = {
     "allkeys-lru|allkeys-lfu|allkeys-random|noeviction",
     "facility": "user|local0|local1|local2|local3|local4|local5|local6|local7",
 }
-_SYNONYMS = {"relative": "yes"}  # of oom-score-adj: one value with two names
+_SYNONYMS = {"relative": "yes"}  # two names for one value of oom-score-adj
 _NUMBER = re.compile(r"(u?)(int|memory|percent|octal) (\S+)\.\.(\S+)")
 _PLAIN: dict[str, Kind] = {
     "bool": Bool(),
@@ -310,7 +317,7 @@ _PLAIN: dict[str, Kind] = {
 
 
 def _kind(text: str) -> Kind:
-    """The kind that a type of the table means."""
+    """Return the value type for a type field of the table."""
     if text in _PLAIN:
         return _PLAIN[text]
     number = _NUMBER.fullmatch(text)
@@ -364,7 +371,7 @@ def _directive(line: str) -> Directive:
 ALL: Final = tuple(
     _directive(line) for line in _TABLE.split("\n") if line and not line.startswith("#")
 )
-# By name and by older name.
+# All directives by name and by alias.
 DIRECTIVES: Final[Mapping[str, Directive]] = MappingProxyType(
     {name: d for d in ALL for name in (d.name, d.alias) if name}
 )

@@ -1,8 +1,8 @@
-"""Reading redis.conf and the command line, line by line, as Redis reads them.
+"""The parser for redis.conf and the command line.
 
-Follows `main` in `src/server.c` and `loadServerConfig` in `src/config.c` of Redis 7.0: the options
-of the command line become lines of text after those of the file and of standard input, and the last
-line about a directive counts. What cannot be read ends the program with Redis's own report.
+Follows `main` in `src/server.c` and `loadServerConfig` in `src/config.c` of Redis 7.0. Command-line
+options become lines appended after the file and standard input, and the last line for a directive
+wins. An invalid line exits the program with Redis's error report.
 """
 
 from __future__ import annotations
@@ -77,13 +77,13 @@ Try it, in another terminal:
 """
 
 
-class StartupExit(Exception):  # noqa: N818 - an end, of which only some are errors
-    """The program is to end before a node runs.
+class StartupExit(Exception):  # noqa: N818 - not every exit is an error
+    """Raised to exit the program before a node starts.
 
     Attributes:
-        code: the exit code.
-        stdout, stderr: what to print there, complete with line ends.
-        log: lines for the log (warnings), parted by line ends, or empty.
+        code: The exit code.
+        stdout, stderr: The text to print on each stream, including newlines.
+        log: Newline-separated warnings for the log, or empty.
     """
 
     def __init__(self, code: int, *, stdout: str = "", stderr: str = "", log: str = "") -> None:
@@ -95,23 +95,23 @@ class StartupExit(Exception):  # noqa: N818 - an end, of which only some are err
 
 
 class ConfigError(StartupExit):
-    """The configuration cannot be read; `stderr` or `log` say why, in Redis's words."""
+    """The configuration is invalid; `stderr` or `log` holds Redis's error message."""
 
 
 def answer_special_options(argv: Sequence[str], usage: str = USAGE) -> None:
-    """Answer --version, --help (with `usage`), --test-memory and --check-system.
+    """Handle --version, --help (printing `usage`), --test-memory and --check-system.
 
     Raises:
-        StartupExit: one of them came first on the command line, or --help last.
+        StartupExit: One of them is the first argument, or --help is the last.
     """
     first = argv[0] if argv else ""
     if argv[-1:] == ["--help"] and not "".join(argv[-2:-1]).startswith("--"):
-        first = "--help"  # and no value of the option before
+        first = "--help"  # not the value of the preceding option
     if first in {"-v", "--version"}:
         line = f"Redis server v={VERSION} sha=00000000:0 malloc=python bits=64 build=redislab\n"
         raise StartupExit(0, stdout=line)
     if first in {"-h", "--help"}:
-        # Redis calls it a failure and writes to standard error, where no pager reads it.
+        # Redis exits with an error and prints to standard error, which a pager does not read.
         raise StartupExit(0, stdout=usage)
     if first == "--test-memory":
         if len(argv) != 2:
@@ -128,10 +128,10 @@ def answer_special_options(argv: Sequence[str], usage: str = USAGE) -> None:
 
 
 def options_as_lines(argv: Sequence[str]) -> bytes:
-    """The options of the command line as the lines of redis.conf that they stand for.
+    """Convert command-line options to the equivalent redis.conf lines.
 
-    A word with two hyphens in front begins a line once the line before has a value; `--save` may
-    stand without one, and so may `--sentinel`, which says nothing more.
+    An argument starting with `--` begins a new line once the previous line has a value. `--save`
+    and `--sentinel` may appear without a value.
     """
     text = b""
     has_value = True
@@ -155,10 +155,10 @@ def options_as_lines(argv: Sequence[str]) -> bytes:
 
 
 def read_file(path: str, directory: str) -> bytes:
-    """The content of a file, or of all files that a pattern with `*?[` matches, one after another.
+    """Return the content of a file, or of all files matching a glob pattern, concatenated.
 
     Raises:
-        ConfigError: a file cannot be opened.
+        ConfigError: A file cannot be opened.
     """
     absolute = os.path.join(directory, path)  # noqa: PTH118 - a pattern, not yet a path
     names = sorted(glob.glob(absolute)) if any(c in path for c in "*?[") else [absolute]  # noqa: PTH207
@@ -175,10 +175,10 @@ def read_file(path: str, directory: str) -> bytes:
 
 
 def plain_lines(text: bytes) -> bytes:
-    """The lines of a configuration, however they were saved.
+    """Normalize a configuration's encoding and line endings.
 
     Raises:
-        ConfigError: a part of it is in another encoding than the rest.
+        ConfigError: The text mixes encodings.
     """
     try:
         return plain_text(text)
@@ -187,7 +187,7 @@ def plain_lines(text: bytes) -> bytes:
 
 
 class SentinelLine(NamedTuple):
-    """A line `sentinel ...`: its number, the whole of it, and its words after the first."""
+    """A `sentinel ...` line: its line number, full text, and the arguments after `sentinel`."""
 
     number: int
     line: bytes
@@ -195,20 +195,20 @@ class SentinelLine(NamedTuple):
 
 
 class Reader:
-    """Reads the text of one configuration into a `Config`."""
+    """A parser that applies configuration text to a `Config`."""
 
     def __init__(self, config: Config) -> None:
         self.config = config
-        self.depth = 0  # of included files
-        # Whether `save` lines add up. As in Redis they no longer do after an included file.
+        self.depth = 0  # the nesting depth of includes
+        # Whether `save` lines accumulate. As in Redis, they stop doing so after an include.
         self.adding = True
-        self.bad_user = ""  # what the log says of the first user that cannot be made
+        self.bad_user = ""  # the log message for the first invalid user
 
     def read(self, text: bytes) -> None:
-        """Read lines.
+        """Parse and apply configuration lines.
 
         Raises:
-            ConfigError: at the first line that Redis would not take, with Redis's report.
+            ConfigError: A line is invalid; the error carries Redis's report.
         """
         self.adding = True
         for number, raw in enumerate(text.split(b"\n"), 1):
@@ -232,7 +232,7 @@ class Reader:
             raise fatal(str(refused)) from None
 
     def _check_characters(self, line: bytes, number: int) -> None:
-        """Refuse quotation marks that are none, and note what is in another encoding."""
+        """Reject typographic quotes, and warn about text that is not UTF-8."""
         if line.isascii():
             return
         quotes = odd_quotes(line)
@@ -263,7 +263,7 @@ class Reader:
         self.config.store(directive, value)
 
     def _read_other(self, name: str, words: list[bytes], line: bytes, number: int) -> None:
-        """Lines that are no settings."""
+        """Handle a line that is not a setting, such as `include` or `user`."""
         config = self.config
         if name in FORGOTTEN and len(words) == 2:
             return
@@ -293,7 +293,7 @@ class Reader:
         self.depth -= 1
 
     def _rename(self, name: bytes, target: bytes) -> None:
-        """Note the new name of a command; an empty one takes the command away."""
+        """Record a command's new name; an empty name disables the command."""
         renamed = self.config.renamed_commands
         known = set(self.config.commands)
         taken = (known - set(renamed)) | {new.lower() for new in renamed.values()}
@@ -306,17 +306,17 @@ class Reader:
         renamed[original] = target
 
     def _read_user(self, words: list[bytes]) -> None:
-        """Try the rules of a user; who starts the node applies them (`config.users`).
+        """Validate a user's rules and store them in `config.users` for the node to apply.
 
-        A name with a space, or a rule about an unknown command, is no error of the line: it ends
-        the program once the whole configuration has been read, as in Redis.
+        As in Redis, a name with a space or a rule with an unknown command is not a line error: it
+        exits the program after the whole configuration has been read.
         """
         name = words[1]
         if any(name == known for known, *_ in self.config.users):
             raise _bad_user(name, _SECOND_USER)
         rules, opened = merge_selectors(words[2:])
         if opened is not None:
-            # Redis gives the reason of whatever error came last.
+            # Redis reports an unrelated reason here, from the last error.
             raise _bad_user(name, f"Unmatched parenthesis in selector '{to_text(opened)}'")
         if has_spaces(name):
             self._refuse_user("Spaces not allowed in ACL usernames")
@@ -326,7 +326,7 @@ class Reader:
                 user.apply(rule)
             except RuleError as error:
                 if str(error) != UNKNOWN_COMMAND:
-                    # Redis shows the word two places before the rule at fault.
+                    # Redis shows the argument two positions before the invalid rule.
                     raise _bad_user(words[at], str(error)) from None
                 self._refuse_user(
                     f"Error loading ACL rule '{to_text(rule)}' for the user named "
@@ -338,7 +338,7 @@ class Reader:
         self.bad_user = self.bad_user or f"{reason}\n{_ACLS_FAILED}"
 
     def _check_whole(self) -> None:
-        """The questions that are asked at the end of a text."""
+        """Run the checks that apply after a whole text has been parsed."""
         config = self.config
         if config.logfile:
             try:
@@ -348,7 +348,8 @@ class Reader:
         if config.cluster_enabled and config.replicaof:
             raise RefusedError("replicaof directive not allowed in cluster mode")
         config.settle()
-        # Users beside an ACL file are refused as such, whatever their rules (`aclfile.py`).
+        # Users combined with an ACL file get a different error, whatever their rules
+        # (`access/file.py`).
         if self.bad_user and not self.depth and not config.aclfile:
             raise ConfigError(1, log=self.bad_user)
 
@@ -358,7 +359,7 @@ def _bad_user(shown: bytes, reason: str) -> RefusedError:
 
 
 def fatal(message: str, number: int = 0, line: bytes = b"") -> ConfigError:
-    """Redis's report of a line that it does not take."""
+    """Return a ConfigError with Redis's report for an invalid line."""
     report = f"\n*** FATAL CONFIG FILE ERROR (Redis {VERSION}) ***\n"
     if number:
         report += f"Reading the configuration file, at line {number}\n>>> '{to_text(line)}'\n"

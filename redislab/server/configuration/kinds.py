@@ -1,8 +1,8 @@
-"""The types of directives: how each is read from words, shown by CONFIG GET and written back.
+"""Directive value types: how each is parsed, shown by CONFIG GET and written by CONFIG REWRITE.
 
-Follows the typed tables of `src/config.c` in Redis 7.0, whose refusals are quoted to the letter. A
-`Kind` has no state: the value lives in the `Config`, as a plain Python value (named at each kind).
-Texts are `str`; bytes that are no UTF-8 pass through as surrogate escapes.
+Follows the typed tables in `src/config.c` of Redis 7.0, with identical error messages. A
+`ValueType` is stateless: the value lives in `Config` as a plain Python value, documented on each
+type. Text is `str`; invalid UTF-8 passes through as surrogate escapes.
 """
 
 from __future__ import annotations
@@ -34,11 +34,11 @@ HOSTNAME_MAX = 255
 
 
 class RefusedError(Exception):
-    """A value that a directive does not take; the message is Redis's."""
+    """An invalid value for a directive, with Redis's error message."""
 
 
 class BufferLimit(NamedTuple):
-    """One class of `client-output-buffer-limit`: bytes, bytes, seconds; 0 for no limit."""
+    """The `client-output-buffer-limit` of one client class; 0 means no limit."""
 
     hard_bytes: int
     soft_bytes: int
@@ -46,36 +46,36 @@ class BufferLimit(NamedTuple):
 
 
 class Kind:
-    """A type of directives. What differs from type to type stands in `_parse`, `_show`, `_lines`.
+    """Base class for directive value types; subclasses override `_parse`, `_show` and `_lines`.
 
     Attributes:
-        multi: whether it takes several words.
+        multi: Whether the directive takes multiple arguments.
     """
 
     multi = False
 
     def parse(self, words: list[bytes], current: object, *, first: bool | None) -> object:
-        """The value that words mean.
+        """Parse a directive's arguments into its value.
 
         Args:
-            words: what follows the directive's name.
-            current: the value so far, for directives that change only a part of it.
-            first: while files are read, whether this is the first line with this directive;
-                None for CONFIG SET.
+            words: The arguments after the directive name.
+            current: The current value, for directives that update only part of it.
+            first: When reading files, whether this is the directive's first occurrence; None for
+                CONFIG SET.
 
         Raises:
-            RefusedError: the words are no such value.
+            ConfigValueError: The arguments are invalid.
         """
         if not self.multi and len(words) != 1:
             raise RefusedError(WRONG_NUMBER)
         return self._parse(words, current, first=first)
 
     def show(self, value: object) -> bytes:
-        """The value as CONFIG GET answers it."""
+        """Format the value for CONFIG GET."""
         return self._show(value)
 
     def lines(self, value: object, default: object) -> list[tuple[bytes, bool]]:
-        """What CONFIG REWRITE writes after the name, and whether it has to be written at all."""
+        """Return (arguments, required) for each line that CONFIG REWRITE may write."""
         return self._lines(value, default)
 
     def _parse(self, words: list[bytes], current: object, *, first: bool | None) -> object:
@@ -89,7 +89,7 @@ class Kind:
 
 
 def to_text(word: bytes) -> str:
-    """A word as text, whatever bytes it holds."""
+    """Decode bytes as UTF-8, preserving invalid bytes as surrogate escapes."""
     return word.decode("utf-8", "surrogateescape")
 
 
@@ -99,12 +99,12 @@ def c_string(word: bytes) -> bytes:
 
 
 def to_bytes(text: str) -> bytes:
-    """The bytes that a text came from."""
+    """Encode text back to its original bytes; the inverse of `to_text`."""
     return text.encode("utf-8", "surrogateescape")
 
 
 class Bool(Kind):
-    """yes or no; a `bool`. With a `refusal`, yes is answered with it."""
+    """A yes/no directive, stored as a `bool`. If `refusal` is set, "yes" fails with that error."""
 
     def __init__(self, refusal: str = "") -> None:
         self.refusal = refusal
@@ -122,9 +122,9 @@ class Bool(Kind):
 
 
 class Text(Kind):
-    """Any text; a `str`. Where empty means "not set", it is not written back when empty.
+    """A string directive, stored as a `str`. With `empty_is_unset`, "" is not rewritten.
 
-    As in Redis it ends at a NUL byte, unless it is `binary`, as passwords are.
+    As in Redis, the value ends at the first NUL byte unless it is `binary`, like passwords.
     """
 
     def __init__(
@@ -167,7 +167,7 @@ def _check_text(check: str, text: str) -> None:
 
 
 class Choice(Kind):
-    """One of several words; a `str`, spelled as in the list. A synonym turns into its word."""
+    """An enum directive, stored as a `str` from `names`. Synonyms map to their canonical name."""
 
     def __init__(self, names: list[str], synonyms: dict[str, str] | None = None) -> None:
         self.names = names
@@ -181,7 +181,7 @@ class Choice(Kind):
 
 
 class Choices(Kind):
-    """Any of several words at once; a `str` of them with spaces between, in the list's order."""
+    """A multi-choice directive, stored as a space-separated `str` in the order of `names`."""
 
     multi = True
 
@@ -203,13 +203,13 @@ def _no_choice(names: list[str]) -> RefusedError:
 
 
 class Number(Kind):
-    """A number in bounds; an `int`.
+    """A bounded numeric directive, stored as an `int`.
 
     Args:
-        form: "int", "octal", "memory" (with units such as 5mb) or "percent" (memory, or 5% which
-            is kept as -5).
-        low, high: the bounds, both included.
-        unsigned: negative numbers count as huge ones, which shows in the refusal only.
+        form: "int", "octal", "memory" (with units such as 5mb) or "percent" (a memory size, or 5%,
+            stored as -5).
+        low, high: The inclusive bounds.
+        unsigned: Whether negative numbers wrap around, which only affects the error message.
     """
 
     def __init__(self, form: str, low: int, high: int, *, unsigned: bool) -> None:
@@ -266,7 +266,7 @@ class Number(Kind):
 
 
 def parse_memory(word: bytes) -> int | None:
-    """A size such as 100, 5k, 5kb or 1gb in bytes, as a signed 64-bit number; None for no size."""
+    """Parse a size such as 100, 5k, 5kb or 1gb into signed 64-bit bytes; None if invalid."""
     match = _MEMORY.fullmatch(word)
     if not match or len(match[1]) > 127:
         return None
@@ -278,7 +278,7 @@ def parse_memory(word: bytes) -> int | None:
 
 
 def format_memory(value: int) -> bytes:
-    """A size in the largest unit that leaves no remainder, as redis.conf writes it."""
+    """Format a size in the largest unit that divides it evenly, as in redis.conf."""
     for unit in ("gb", "mb", "kb"):
         if value and value % _UNITS[unit] == 0:
             return b"%d%b" % (value // _UNITS[unit], unit.encode())
@@ -286,19 +286,19 @@ def format_memory(value: int) -> bytes:
 
 
 def _c_number(word: bytes) -> int | None:
-    """What C's strtoll makes of a whole word; the empty word is 0, None for no number."""
+    """Parse a whole argument like C's strtoll; return 0 if it is empty and None if invalid."""
     if not word:
         return 0
     return strtoll(word) if _C_NUMBER.fullmatch(word) else None
 
 
 def _c_int(value: int) -> int:
-    """A number that is stored in 32 bits."""
+    """Wrap a number to a signed 32-bit integer."""
     return (value + 2**31) % _C_INT_MASK - 2**31
 
 
 class Save(Kind):
-    """`save`: points of (seconds, changes); a tuple of pairs. Further lines add points."""
+    """`save`: a tuple of (seconds, changes) save points. Additional lines add points."""
 
     multi = True
 
@@ -410,14 +410,14 @@ class Events(Kind):
         return classes + "".join(flag for flag in "KEm" if flag in given)
 
     def _show(self, value: object) -> bytes:
-        return to_bytes(str(value).replace("An", "A"))  # Redis leaves the n out beside an A
+        return to_bytes(str(value).replace("An", "A"))  # Redis omits n after A
 
     def _lines(self, value: object, default: object) -> list[tuple[bytes, bool]]:
         return [(quote(self._show(value)).encode(), value != default)]
 
 
 class Addresses(Kind):
-    """`bind`: a tuple of addresses; one that begins with `-` may be missing."""
+    """`bind`: a tuple of addresses; a leading `-` marks an address as optional."""
 
     multi = True
 
@@ -499,19 +499,19 @@ class Percentiles(Kind):
 
 
 def format_percent(percent: float) -> str:
-    """A percentage with up to six decimal places and no zeros at its end."""
+    """Format a percentage with up to six decimal places and no trailing zeros."""
     return f"{percent:f}".rstrip("0").rstrip(".")
 
 
 class Directory(Kind):
-    """`dir`: the absolute path of a directory that exists. The process does not move there."""
+    """`dir`: the absolute path of an existing directory. The process does not chdir to it."""
 
     def _parse(self, words: list[bytes], current: object, *, first: bool | None) -> str:
         name = to_text(c_string(words[0]))
         if not name:
             raise RefusedError(os.strerror(errno.ENOENT))
         if name == current:
-            # Where the node is already: it may be on no disk of this machine.
+            # The node's current directory may not exist on the local file system.
             return str(current)
         path = Path(str(current), name)
         try:

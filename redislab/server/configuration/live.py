@@ -1,7 +1,7 @@
-"""What CONFIG SET changes in a running node: each directive that a part of it remembers.
+"""Apply configuration to a running node, at startup and after CONFIG SET.
 
-Most parts read `node.config` whenever they need a value. The ones below keep a copy, because they
-are asked for at every command, or have something to do when a value changes.
+Most components read `node.config` whenever they need a value. The ones handled here cache it
+because every command needs it, or must react when it changes.
 """
 
 from __future__ import annotations
@@ -15,7 +15,7 @@ if TYPE_CHECKING:
 
 
 def apply_all(node: Node) -> None:
-    """Set a new node up as its configuration says, and follow the configuration from then on."""
+    """Apply the configuration to a new node and register callbacks for later changes."""
     if node.config.requirepass:
         _password(node)
     _users(node)
@@ -27,7 +27,7 @@ def apply_all(node: Node) -> None:
 
 
 def _users(node: Node) -> None:
-    """Make the users of the `user` lines. One about `default` counts more than `requirepass`."""
+    """Create the users from `user` lines; a line for `default` overrides `requirepass`."""
     for name, *rules in () if node.config.aclfile else node.config.users:
         user = node.acl.new_user(name)
         for rule in [b"reset", *rules] if name == b"default" else rules:
@@ -44,7 +44,7 @@ def _events(node: Node) -> None:
 
 
 def _slow(node: Node) -> None:
-    """The least duration that the slow log or the latency monitor wants to hear of."""
+    """Set the minimum duration that the slow log or the latency monitor records."""
     config = node.config
     wanted = []
     if config.slowlog_log_slower_than >= 0:
@@ -63,7 +63,7 @@ def _log_level(node: Node) -> None:
 
 
 def _limits(node: Node) -> None:
-    """What decides about encodings."""
+    """Copy the encoding thresholds to the engine."""
     for name in _ENCODING:
         attribute = name.replace("-", "_")
         if hasattr(node.engine.limits, attribute):
@@ -108,7 +108,7 @@ def _clients(node: Node) -> None:
 
 
 def _tracking(node: Node) -> None:
-    """`latency-tracking no` forgets what was measured, as in Redis."""
+    """Clear the histograms on `latency-tracking no`, as Redis does."""
     if not node.config.latency_tracking:
         for entry in node.entries:
             entry.forget_durations()

@@ -1,8 +1,8 @@
-"""The values of all directives as attributes, with their types: `config.proto_max_bulk_len`.
+"""Typed attribute declarations for all directives, such as `config.proto_max_bulk_len`.
 
-Sizes are in bytes; times are in the unit that redis.conf gives them in. A percentage (of
-`maxmemory_clients`) is a negative number. The types of the lists are told in `kinds.py`;
-a test holds these names and types against the table of `directives.py`.
+Sizes are in bytes; times use the same unit as redis.conf. A percentage (`maxmemory_clients`) is a
+negative number. The tuple types are described in `value_types.py`. A test checks these names and
+types against the table in `directives.py`.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from redislab.server.configuration.kinds import BufferLimit
 
 
 class Settings:
-    """One attribute a directive, the hyphens of its name as underscores."""
+    """One attribute per directive, named with underscores instead of hyphens."""
 
     # Listening and connections
     bind: tuple[str, ...]
@@ -112,7 +112,7 @@ class Settings:
     zset_max_listpack_entries: int
     zset_max_listpack_value: int
 
-    # What is measured and notified
+    # Monitoring and notifications
     latency_monitor_threshold: int
     latency_tracking: bool
     latency_tracking_info_percentiles: tuple[float, ...]

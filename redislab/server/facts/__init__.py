@@ -1,8 +1,8 @@
-"""The facts of all commands of Redis 7.0: names, arity, flags, keys, categories, documentation.
+"""Specs of all Redis 7.0 commands: names, arity, flags, keys, categories and documentation.
 
-`COMMANDS` maps full names in lower case, `b"get"` or `b"config|get"`, to facts. It knows every
-command of Redis 7.0 whether or not a node has it; what a node has is in the registry of
-`redislab.engine.table`. `SENTINEL_COMMANDS` is the same for a Sentinel, whose commands are few.
+`COMMANDS` maps lowercase full names, such as `b"get"` or `b"config|get"`, to specs. It covers every
+Redis 7.0 command, implemented or not; implemented commands are registered in
+`redislab.engine.table`. `SENTINEL_COMMANDS` is the much smaller catalog for Sentinel.
 """
 
 from __future__ import annotations

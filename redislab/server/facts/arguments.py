@@ -1,20 +1,20 @@
-"""The notation in which the tables write a command's arguments, and its reading.
+"""The parser for the notation that the spec tables use for command arguments.
 
-It is close to how Redis's documentation writes a call, with what COMMAND DOCS has to know added:
+The notation resembles the syntax in the Redis documentation, plus what COMMAND DOCS needs:
 
-| written | meaning |
+| notation | meaning |
 | --- | --- |
-| `value` | an argument of that name; a string |
-| `seconds:int` | of another type: int, double, pattern, unix-time, pure-token |
+| `value` | a string argument with that name |
+| `seconds:int` | another type: int, double, pattern, unix-time, pure-token |
 | `key#0` | a key, described by the command's key spec 0; `name:pattern#1` for another type |
 | `COUNT=count:int` | preceded by a token |
-| `NX` | a token alone, its name in lower case; `'~'/approximately` where the name differs |
-| `"yes/no"` | a name that is no plain word, in quotes |
+| `NX` | a pure token, named in lowercase; `'~'/approximately` if the name differs |
+| `"yes/no"` | a quoted name that is not a plain word |
 | `name<a | b>` | one of several |
 | `name{a b}` | a block of several |
 | `[a]` | optional |
 | `a...` | one or more; `a...+` if the token is repeated as well |
-| `a@6.2.0`, `a!2.8.12` | known since, deprecated since a version |
+| `a@6.2.0`, `a!2.8.12` | available since, deprecated since a version |
 """
 
 from __future__ import annotations
@@ -43,15 +43,15 @@ _PIECE = re.compile(
 
 @cache
 def arguments(fact: CommandFact) -> tuple[Argument, ...]:
-    """The arguments of a command, read from its record."""
+    """Return a command's parsed arguments."""
     return parse(details(fact).grammar)
 
 
 def parse(grammar: str) -> tuple[Argument, ...]:
-    """Read arguments in the notation above.
+    """Parse an argument list in this module's notation.
 
     Raises:
-        ValueError: the text does not follow the notation.
+        ValueError: The text does not follow the notation.
     """
     pieces: list[re.Match[str]] = []
     at = 0
@@ -70,14 +70,14 @@ def parse(grammar: str) -> tuple[Argument, ...]:
 
 
 class _Reader:
-    """Reads pieces from left to right; `at` is the next one."""
+    """A recursive descent parser; `at` is the index of the next lexeme."""
 
     def __init__(self, pieces: list[re.Match[str]]) -> None:
         self.pieces = pieces
         self.at = 0
 
     def peek(self) -> str:
-        """The next mark, or the empty string for an argument or the end."""
+        """Return the next punctuation mark, "" for an argument, or "end" at the end."""
         return self.pieces[self.at]["mark"] or "" if self.at < len(self.pieces) else "end"
 
     def expect(self, mark: str) -> None:
@@ -86,7 +86,7 @@ class _Reader:
         self.at += 1
 
     def sequence(self, closing: str) -> tuple[Argument, ...]:
-        """Arguments up to a closing mark or the end, with the bars of a choice between them."""
+        """Parse arguments up to a closing mark or the end, skipping the bars of a choice."""
         found: list[Argument] = []
         while (mark := self.peek()) not in {closing, "end"}:
             if mark == "|" and closing == ">":

@@ -1,8 +1,8 @@
-"""Which arguments of a request are keys, and what the command does with them.
+"""Key extraction: find the key arguments of a request and their access flags.
 
 Follows COMMAND GETKEYS and GETKEYSANDFLAGS (`getKeysFromCommandWithSpecs` in `src/db.c` of Redis
-7.0). The key specs answer for most commands. Where they cannot (a spec that is unknown, incomplete
-or has flags that depend on the call), a small function of the command reads the arguments itself.
+7.0). Key specs cover most commands. If a spec is unknown, incomplete or has variable flags, a
+command-specific function parses the arguments instead.
 """
 
 from __future__ import annotations
@@ -17,16 +17,16 @@ _NO_FLAGS: tuple[str, ...] = ()
 
 
 def has_keys(fact: CommandFact) -> bool:
-    """Whether a command can have keys at all."""
+    """Return whether a command can take keys."""
     return fact.name in _OWN_WAYS or any("not_key" not in spec.flags for spec in fact.key_specs)
 
 
 def find_keys(fact: CommandFact, argv: Sequence[bytes]) -> list[KeyUse]:
-    """The keys of a request, as positions and flags, in the order of Redis; empty for none.
+    """Return the (position, flags) of each key in a request, in the same order as Redis.
 
     Args:
-        fact: of the command or the subcommand.
-        argv: the whole request; a subcommand is the second word.
+        fact: The spec of the command or subcommand.
+        argv: The whole request; a subcommand is the second element.
     """
     specs = [spec for spec in fact.key_specs if "not_key" not in spec.flags]
     if specs and not any("variable_flags" in spec.flags for spec in specs):
@@ -38,7 +38,7 @@ def find_keys(fact: CommandFact, argv: Sequence[bytes]) -> list[KeyUse]:
 
 
 def _by_specs(specs: list[KeySpec], argv: Sequence[bytes]) -> list[KeyUse] | None:
-    """The keys by their specs; None if a spec does not fit the request."""
+    """Find keys using key specs; return None if a spec does not match the request."""
     found: list[KeyUse] = []
     for spec in specs:
         if spec.begin == "unknown":
@@ -67,7 +67,7 @@ def _by_specs(specs: list[KeySpec], argv: Sequence[bytes]) -> list[KeyUse] | Non
 
 
 def _after_keyword(spec: KeySpec, argv: Sequence[bytes]) -> int:
-    """The position after a spec's keyword, 0 if the request does not have it."""
+    """Return the position after a spec's keyword, or 0 if the keyword is absent."""
     positions = (
         range(spec.start_from, len(argv) - 1)
         if spec.start_from > 0
@@ -82,14 +82,14 @@ def _after_keyword(spec: KeySpec, argv: Sequence[bytes]) -> int:
 
 
 def _number(word: bytes) -> int | None:
-    """An integer written the way Redis accepts it: no spaces, no plus sign, no leading zero."""
+    """Parse an integer strictly, like Redis: no spaces, plus sign or leading zero."""
     digits = word.removeprefix(b"-")
     plain = digits.isdigit() and digits.isascii() and (word == b"0" or digits[:1] != b"0")
     return int(word) if plain else None
 
 
 def _counted(at: int) -> Callable[[Sequence[bytes]], list[KeyUse]]:
-    """Keys after a number of keys at a position."""
+    """Return an extractor for the keys that follow a numkeys argument at position `at`."""
 
     def read(argv: Sequence[bytes]) -> list[KeyUse]:
         count = atoi(argv[at])
@@ -101,7 +101,7 @@ def _counted(at: int) -> Callable[[Sequence[bytes]], list[KeyUse]]:
 
 
 def _counted_store(argv: Sequence[bytes]) -> list[KeyUse]:
-    """ZUNIONSTORE and its kin: the sources, then the destination in front of them."""
+    """Return the source keys and then the destination, for ZUNIONSTORE and similar commands."""
     found = _counted(2)(argv)
     return [*found, (1, _NO_FLAGS)] if found else []
 
@@ -111,7 +111,7 @@ def _sort_ro(_argv: Sequence[bytes]) -> list[KeyUse]:
 
 
 def _sort(argv: Sequence[bytes]) -> list[KeyUse]:
-    """The sorted key and the last STORE that is not the value of another option."""
+    """Return the input key and the key of the last STORE that is not another option's value."""
     skip = {b"limit": 2, b"get": 1, b"by": 1}
     stored = 0
     at = 2
@@ -125,7 +125,7 @@ def _sort(argv: Sequence[bytes]) -> list[KeyUse]:
 
 
 def _migrate(argv: Sequence[bytes]) -> list[KeyUse]:
-    """One key in its place, or those after KEYS with an empty string in that place."""
+    """Return the single key, or the keys after KEYS if the key argument is empty."""
     flags = ("RW", "access", "delete")
     skip = {b"auth": 1, b"auth2": 2}
     at = 6
@@ -138,7 +138,7 @@ def _migrate(argv: Sequence[bytes]) -> list[KeyUse]:
 
 
 def _georadius(argv: Sequence[bytes]) -> list[KeyUse]:
-    """The index, and the key of the last STORE or STOREDIST."""
+    """Return the geo key and the key of the last STORE or STOREDIST."""
     stored = 0
     at = 5
     while at < len(argv):
@@ -150,7 +150,7 @@ def _georadius(argv: Sequence[bytes]) -> list[KeyUse]:
 
 
 def _xread(argv: Sequence[bytes]) -> list[KeyUse]:
-    """The first half of what follows STREAMS."""
+    """Return the first half of the arguments after STREAMS."""
     skip = {b"block": 1, b"count": 1, b"group": 2, b"noack": 0}
     at = 1
     while at < len(argv) and argv[at].lower() in skip:
@@ -162,14 +162,14 @@ def _xread(argv: Sequence[bytes]) -> list[KeyUse]:
 
 
 def _set(argv: Sequence[bytes]) -> list[KeyUse]:
-    """SET reads the key as well if GET is given."""
+    """Return the key of SET, which is also read if GET is given."""
     if any(word.lower() == b"get" for word in argv[3:]):
         return [(1, ("RW", "access", "update"))]
     return [(1, ("OW", "update"))]
 
 
 def _bitfield(argv: Sequence[bytes]) -> list[KeyUse]:
-    """BITFIELD only reads if all that it does is GET."""
+    """Return the key of BITFIELD, which is read-only if all operations are GET."""
     writes: list[KeyUse] = [(1, ("RW", "access", "update"))]
     at = 2
     while at < len(argv):

@@ -1,4 +1,4 @@
-"""Reads the tables of this package: one record a command, records parted by blank lines.
+"""The parser for the command spec tables: one record per command, separated by blank lines.
 
 ```
 set -3 write denyoom @string 1:RW,access,update,variable_flags
@@ -10,15 +10,15 @@ set -3 write denyoom @string 1:RW,access,update,variable_flags
   2.6.12 `EX`, `PX`, `NX` and `XX`.
 ```
 
-The first line is what every call needs: name, arity, flags, the ACL categories that do not follow
-from the flags, and the key specs (the words with a colon). It is read at import. The indented lines
-are read when somebody asks: a sentence, version and cost, then `args` (see `arguments.py`), `tips`,
-`gone` (deprecated: since when, and what to use instead), `note` on a key spec, `system` for
-internal commands, and the history, one version a line. A deeper indent goes on with the line above.
+The first line is parsed at import and holds what every call needs: name, arity, flags, the ACL
+categories not implied by the flags, and the key specs (the words with a colon). The indented lines
+are parsed lazily: a summary, version and complexity, then `args` (see `arguments.py`), `tips`,
+`gone` (deprecated since, and the replacement), `note` on a key spec, `system` for internal
+commands, and the history, one version per line. A deeper indent continues the previous line.
 
 A key spec is `where..last/step%limit:flags`. `where` is a position, or `STREAMS@4` for "after that
-word, looked for from position 4", or `?` for what cannot be said. `2#` is a number of keys at
-position 2, then the keys. Without `..last` there is one key.
+keyword, searching from position 4", or `?` for unknown. `2#` is a key count at position 2, followed
+by the keys. Without `..last` there is one key.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ _VERSION = re.compile(r"\d+\.\d+\.\d+ ")
 
 
 def load(tables: Iterable[tuple[str, str]]) -> dict[bytes, CommandFact]:
-    """Read tables, given as pairs of a group's name and its text, into facts by name."""
+    """Parse (group name, table text) pairs into command specs by name."""
     facts: dict[bytes, CommandFact] = {}
     children: dict[bytes, list[bytes]] = {}
     records: list[tuple[str, str, str]] = []
@@ -80,7 +80,7 @@ def _fact(group: str, head: str, body: str, children: dict[bytes, list[bytes]]) 
 
 @cache
 def key_spec(word: str) -> KeySpec:
-    """Read one key spec, `1..-1:RO,access`."""
+    """Parse one key spec, such as `1..-1:RO,access`."""
     match = _KEY_SPEC.fullmatch(word)
     assert match, f"not a key spec: {word}"
     index, keyword = match["index"], match["keyword"]
@@ -99,9 +99,9 @@ def key_spec(word: str) -> KeySpec:
 
 
 def _key_range(specs: tuple[KeySpec, ...]) -> tuple[int, int, int]:
-    """The older description of a command's keys, first, last and step, of its plain ranges.
+    """Return the legacy (first key, last key, step) triple, derived from the simple ranges.
 
-    Ranges that follow each other without a gap count as one, as in BLMOVE: two keys, one range.
+    Adjacent ranges are merged, as in BLMOVE, whose two keys form one range.
     """
     plain = [s for s in specs if s.begin == "index" and s.find == "range" and s.limit == 0]
     if not plain:
@@ -117,7 +117,7 @@ def _key_range(specs: tuple[KeySpec, ...]) -> tuple[int, int, int]:
 
 @cache
 def details(fact: CommandFact) -> Details:
-    """Read what a record says below its first line."""
+    """Parse the documentation part of a record, below its first line."""
     lines: list[str] = []
     for line in fact.source.split("\n"):
         if line.startswith("    "):

@@ -1,7 +1,7 @@
-"""What is known about a command: the records that the tables of this package turn into.
+"""The data classes for command specs, key specs, arguments and documentation.
 
-Follows the command tables of Redis 7.0 (`src/commands/*.json`) as COMMAND INFO and COMMAND DOCS
-show them; the names of the fields are theirs.
+They follow the Redis 7.0 command tables (`src/commands/*.json`) as COMMAND INFO and COMMAND DOCS
+report them, and use the same field names.
 """
 
 from __future__ import annotations
@@ -38,19 +38,19 @@ CATEGORIES = (
 
 @dataclass(frozen=True, slots=True)
 class KeySpec:
-    """Where a command's arguments hold keys, and what happens to these keys.
+    """The location of keys in a command's arguments, and how the keys are accessed.
 
     Attributes:
-        begin: how the search begins: "index", "keyword" or "unknown".
-        index: the position of the first key, for "index".
-        keyword: the word before the first key, for "keyword".
-        start_from: where the search for the keyword starts; negative counts from the end and
-            searches backwards.
-        find: how the keys go on: "range", "keynum" (a number of keys, then the keys) or "unknown".
-        last_key: for "range", the last key relative to the first; negative counts from the end.
-        step: the distance from one key to the next.
-        limit: for "range" with a negative `last_key`: 2 is the first half of what remains.
-        flags: RO, RW, OW or RM, and what else is said of the use: access, insert, ...
+        begin: How to find the first key: "index", "keyword" or "unknown".
+        index: The position of the first key, for "index".
+        keyword: The word before the first key, for "keyword".
+        start_from: Where the keyword search starts; a negative value counts from the end and
+            searches backward.
+        find: How to find the rest: "range", "keynum" (a count, then the keys) or "unknown".
+        last_key: For "range", the last key relative to the first; negative counts from the end.
+        step: The distance from one key to the next.
+        limit: For "range" with a negative `last_key`: 2 means the first half of the remainder.
+        flags: RO, RW, OW or RM, plus operation flags such as access and insert.
     """
 
     begin: str
@@ -78,22 +78,22 @@ class Argument:
     arguments: tuple[Argument, ...]
 
 
-@dataclass(frozen=True, slots=True, eq=False)  # by identity: facts are keys of caches
+@dataclass(frozen=True, slots=True, eq=False)  # compared by identity: specs are cache keys
 class CommandFact:
-    """The facts that a server needs at every call, and the source of the rest.
+    """The command metadata that every call needs, plus the unparsed documentation.
 
     Attributes:
-        name: in lower case; a subcommand's with its container, b"config|get".
-        arity: the number of words, the name among them; negative for "at least".
-        flags: as COMMAND INFO lists them, in its order.
-        first_key: position of the first key, 0 if there is none or it has to be searched for.
-        last_key: position of the last key; negative counts from the end.
-        step: distance between keys.
-        group: "string", "sorted-set", ...
-        own_categories: the ACL categories that do not follow from the flags.
-        key_specs: where keys are.
-        subcommands: the full names of a container's subcommands.
-        source: the rest of the record, read by `details` and `arguments`.
+        name: The lowercase name; a subcommand includes its container, as in b"config|get".
+        arity: The number of arguments including the name; negative means "at least".
+        flags: The flags, in the order of COMMAND INFO.
+        first_key: The position of the first key; 0 if there is none or it must be searched for.
+        last_key: The position of the last key; negative counts from the end.
+        step: The distance between keys.
+        group: The command group, such as "string" or "sorted-set".
+        own_categories: The ACL categories not implied by the flags.
+        key_specs: The locations of the keys.
+        subcommands: The full names of a container's subcommands.
+        source: The rest of the record, parsed by `details` and `arguments`.
     """
 
     name: bytes
@@ -110,7 +110,7 @@ class CommandFact:
 
     @property
     def categories(self) -> tuple[str, ...]:
-        """All ACL categories, `@read` and the like, in the order of Redis."""
+        """All ACL categories, such as `@read`, in the order that Redis lists them."""
         flags = self.flags
         known = set(self.own_categories)
         if "write" in flags:
@@ -127,12 +127,12 @@ class CommandFact:
         return tuple(category for category in CATEGORIES if category in known)
 
     def fits(self, words: int) -> bool:
-        """Whether a call of so many words, the name among them, has the right number of them."""
+        """Return whether `argc` arguments, including the command name, satisfy the arity."""
         return words == self.arity if self.arity >= 0 else words >= -self.arity
 
 
 class Catalog(Mapping[bytes, CommandFact]):
-    """The facts of the commands of one kind of node, by full name. Not to be changed."""
+    """A read-only mapping of full command names to specs, for one kind of node."""
 
     def __init__(self, facts: dict[bytes, CommandFact]) -> None:
         self._facts = facts
@@ -148,7 +148,7 @@ class Catalog(Mapping[bytes, CommandFact]):
 
     @cached_property
     def by_category(self) -> dict[str, list[bytes]]:
-        """The full names of the commands in each ACL category, subcommands among them."""
+        """The full command names in each ACL category, including subcommands."""
         found: dict[str, list[bytes]] = {category: [] for category in CATEGORIES}
         for name, fact in self._facts.items():
             for category in fact.categories:
@@ -168,19 +168,19 @@ class Catalog(Mapping[bytes, CommandFact]):
 
 @dataclass(frozen=True, slots=True)
 class Details:
-    """What is told about a command: documentation and the hints for clients and proxies.
+    """A command's documentation and its tips for clients and proxies.
 
     Attributes:
-        summary: one sentence.
-        since: the version that brought the command.
-        complexity: its cost, "O(1)"; None where nothing is known.
-        tips: hints for clients, such as "nondeterministic_output".
-        deprecated_since: the version that deprecated it.
-        replaced_by: what to use instead.
-        system: an internal command.
-        history: pairs of version and change.
-        notes: remarks on key specs, by their index.
-        grammar: the arguments in the notation of `arguments.py`; empty for none.
+        summary: A one-sentence description.
+        since: The version that introduced the command.
+        complexity: The time complexity, such as "O(1)"; None if unknown.
+        tips: Hints for clients, such as "nondeterministic_output".
+        deprecated_since: The version that deprecated the command.
+        replaced_by: The recommended replacement.
+        system: Whether the command is internal.
+        history: (version, change) pairs.
+        notes: Notes on key specs, by index.
+        grammar: The arguments in the notation of `arguments.py`; empty if there are none.
     """
 
     summary: str

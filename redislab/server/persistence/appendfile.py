@@ -1,16 +1,16 @@
-"""The append-only file as it is written: from commands to bytes on the medium.
+"""The AOF write path: buffer commands, write them, and fsync according to `appendfsync`.
 
-What the node sends on (`propagation.py`) gathers in a buffer, which is written in one piece at each
-turn of the event loop, before the replies leave (`outbox.py`). When the piece is brought from the
-kernel's memory to the medium is the policy `appendfsync`:
+Propagated commands (`propagation.py`) collect in a buffer, which is written once per event loop
+iteration, before the replies are sent (`outbox.py`). `appendfsync` decides when data moves from the
+page cache to disk:
 
-- `no`: whenever the kernel does;
-- `everysec`: once a second, in the background. While that goes on nothing is written, for the
-  kernel would make us wait; after two seconds it is written all the same, and counted;
-- `always`: before any reply leaves. What fails then cannot be made good, so the node ends.
+- `no`: whenever the kernel flushes it;
+- `everysec`: once a second, in the background. Writes are postponed during the fsync, because the
+  kernel would block them; after two seconds they go ahead anyway and are counted as delayed;
+- `always`: before any reply is sent. A failure is unrecoverable, so the node exits.
 
-Follows `feedAppendOnlyFile` and `flushAppendOnlyFile` in `src/aof.c` of Redis 7.0. What files there
-are is `rewriting.py`'s business.
+Follows `feedAppendOnlyFile` and `flushAppendOnlyFile` in `src/aof.c` of Redis 7.0. `rewriting.py`
+manages the set of files.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ if TYPE_CHECKING:
     from redislab.server.environment import DiskFile
     from redislab.server.node import Node
 
-_LOG_EVERY_S = 30  # for errors that repeat
+_LOG_EVERY_S = 30  # rate limit for repeated errors
 _POSTPONED_MAX_S = 2
 
 _SLOW_FSYNC = (
@@ -48,29 +48,29 @@ _FSYNC_GIVES_UP = (
 
 
 class State(Enum):
-    """Whether there is an append-only file."""
+    """The state of the append-only file."""
 
     OFF = "off"
     ON = "on"
-    # It was switched on: there will be one when the first rewrite, the base, is done.
+    # Enabled, but the AOF exists only once the first rewrite has written its base.
     WAITS_FOR_REWRITE = "waits for rewrite"
 
 
 class AppendOnlyFile:
-    """The writing end of one node's append-only file.
+    """The AOF writer of one node.
 
     Attributes:
-        state: whether there is one.
-        file: the increment that is written to.
-        size: bytes in all files, the buffer left out.
-        increment_size: bytes in `file`.
-        base_size: what `size` was after the last rewrite, or the base's when the node started.
-        delayed: how often two seconds were not enough for an fsync.
-        write_error: why the last write failed, as an errno; 0 for none.
-        sync_error: why the last fsync in the background failed.
-        flush_sleep_s: for tests: how long to wait before each write.
-        keeps: whether the commands that come are wanted; not while a rewrite has yet to begin.
-        frozen: nothing may be written now, whatever happens: what comes belongs to the next file.
+        state: Whether the AOF is off, on, or waiting for its first rewrite.
+        file: The incremental file being appended to.
+        size: The total bytes in all files, excluding the buffer.
+        increment_size: The bytes in `file`.
+        base_size: `size` after the last rewrite, or the size of the base at startup.
+        delayed_fsyncs: How often a write stopped waiting for an fsync after two seconds.
+        write_error: The errno of the last failed write; 0 if it succeeded.
+        sync_error: The errno of the last failed background fsync; 0 if it succeeded.
+        flush_sleep_s: A delay before each write, for tests.
+        accepting: Whether commands are buffered; False until the first rewrite starts.
+        frozen: Whether writes are suspended, because new commands belong in the next file.
     """
 
     def __init__(self, node: Node) -> None:
@@ -85,21 +85,21 @@ class AppendOnlyFile:
         self.frozen = False
         self._encoder = Encoder()
         self._pieces: list[bytes] = []
-        self._told_at = 0  # what the last timestamp says
-        self._synced_size = 0  # of the increment, or rather the last fsync asked for
+        self._told_at = 0  # Unix seconds
+        self._synced_size = 0  # the file size at the last requested fsync
         self._synced_at = 0  # whole seconds on the loop's clock
         self._postponed_at: int | None = None
         self._syncing: asyncio.Task[None] | None = None
         self._error_logged_at = float("-inf")
         self._retried_at = float("-inf")
-        # At hand, for `feed` runs at every command.
+        # Cached, because `feed` runs for every command.
         self._config, self._outbox = node.config, node.outbox
         node.outbox.flush = self.flush_before_replies
 
     # -- what goes in ----------------------------------------------------------------------------
 
     def feed(self, unit: Sequence[tuple[int, Sequence[bytes]]]) -> None:
-        """Take commands that belong together; a sink of the node's propagation."""
+        """Buffer an atomic unit of commands; this is the AOF's propagation sink."""
         if not self.keeps:
             return
         if self._config.aof_timestamp_enabled:
@@ -112,38 +112,38 @@ class AppendOnlyFile:
             self._outbox.begin()
 
     def told(self, unix_seconds: int) -> None:
-        """A timestamp was written by a rewrite."""
+        """Record a timestamp annotation that a rewrite has written."""
         self._told_at = unix_seconds
 
     @property
     def buffered(self) -> int:
-        """Bytes that are yet to be written."""
+        """The number of buffered bytes not yet written."""
         return sum(map(len, self._pieces))
 
     @property
     def syncing(self) -> bool:
-        """Whether an fsync is under way in the background."""
+        """Whether a background fsync is in progress."""
         return self._syncing is not None
 
     @property
     def failed(self) -> int:
-        """The errno of what is wrong with the file now, 0 for nothing."""
+        """The errno of the current write or fsync error; 0 if there is none."""
         return self.write_error or self.sync_error
 
     def reset_statistics(self) -> None:
-        """CONFIG RESETSTAT."""
+        """Reset the statistics, for CONFIG RESETSTAT."""
         self.delayed = 0
 
     # -- opening and closing -----------------------------------------------------------------------
 
     def open(self, file: DiskFile, size: int) -> None:
-        """Write to a file from now on, which has so many bytes already."""
+        """Start appending to a file that already holds `size` bytes."""
         self.file = file
         self.increment_size = self._synced_size = size
         self._begin(State.ON)
 
     def await_rewrite(self) -> None:
-        """Begin, but keep nothing before there is a base."""
+        """Enable the AOF, but drop commands until the first rewrite starts."""
         self._begin(State.WAITS_FOR_REWRITE)
         self.keeps = False
 
@@ -155,7 +155,7 @@ class AppendOnlyFile:
         self.node.propagation.add(self.feed, FILE)
 
     def switch(self, file: DiskFile) -> None:
-        """Go on in a new, empty file; what is in the buffer goes there."""
+        """Switch to a new, empty file, which also receives the buffered commands."""
         old, self.file = self.file, file
         self.increment_size = self._synced_size = 0
         self.keeps = True
@@ -164,15 +164,15 @@ class AppendOnlyFile:
             old.close()
 
     def select_again(self) -> None:
-        """Let the next command begin with the number of its database."""
+        """Make the next command start with a SELECT."""
         self._encoder.database = -1
 
     def drop_buffer(self) -> None:
-        """Forget what was not written."""
+        """Discard the unwritten commands."""
         self._pieces.clear()
 
     def close(self) -> DiskFile | None:
-        """There is no append-only file any more; the file that was written to, still open."""
+        """Turn the AOF off and return its file, which the caller must close."""
         file, self.file = self.file, None
         if self.state is not State.OFF:
             self.node.propagation.remove(self.feed)
@@ -184,7 +184,7 @@ class AppendOnlyFile:
         return file
 
     def forgive(self) -> None:
-        """A new file begins: the errors of the old one do not count."""
+        """Clear the errors of the previous file when a new one is opened."""
         if self.sync_error:
             self.node.log.warning("AOF reopen, just ignore the AOF fsync error in bio job")
         if self.write_error:
@@ -195,7 +195,7 @@ class AppendOnlyFile:
     # -- writing -----------------------------------------------------------------------------------
 
     def flush_before_replies(self) -> asyncio.Future[None] | None:
-        """Write the buffer; what the replies have to wait for, if they have to."""
+        """Write the buffer; return a future if the replies must wait for it."""
         if self.flush_sleep_s and self._pieces:
             return in_background(self.node, self._flush_late())
         return self.flush()
@@ -207,13 +207,13 @@ class AppendOnlyFile:
             await barrier
 
     def flush(self, *, force: bool = False) -> asyncio.Future[None] | None:
-        """Write the buffer, and see that it gets to the medium as the policy says.
+        """Write the buffer and fsync as the policy requires.
 
         Args:
-            force: write although an fsync is under way.
+            force: Whether to write even while an fsync is in progress.
 
         Returns:
-            Under `always`, what to wait for: the end of the fsync.
+            With `appendfsync always`, a future that completes after the fsync.
         """
         policy = self.node.config.appendfsync
         if self.state is State.OFF or self.file is None or self.frozen:
@@ -238,7 +238,7 @@ class AppendOnlyFile:
         return None
 
     def cron(self) -> None:
-        """What has to be looked after without being asked: late fsyncs, writes that failed."""
+        """Run overdue fsyncs and retry failed writes."""
         if self.state is State.OFF:
             return
         if self.write_error:
@@ -251,7 +251,7 @@ class AppendOnlyFile:
             self.node.outbox.wait_for(barrier)
 
     def _is_postponed(self) -> bool:
-        """Whether a write has to wait for the fsync that is under way."""
+        """Return whether a write must wait for the fsync in progress."""
         if self._syncing is None:
             return False
         now = int(self.node.loop_time())
@@ -265,7 +265,7 @@ class AppendOnlyFile:
         return False
 
     def _write(self) -> bool:
-        """Write the buffer; tell whether all of it is written."""
+        """Write the buffer; return whether all of it was written."""
         assert self.file is not None, "there is a file while the state is not OFF"
         data = self._pieces[0] if len(self._pieces) == 1 else b"".join(self._pieces)
         started = self.node.clock()
@@ -301,7 +301,7 @@ class AppendOnlyFile:
             if tells:
                 node.log.warning(f"Error writing to the AOF file: {error_text(failure)}")
         if node.config.appendfsync == "always":
-            # Replies that tell of these changes are made already, and cannot be unmade.
+            # The replies for these writes already exist and cannot be taken back.
             node.log.warning(_GIVES_UP)
             node.die(1)
             return False
@@ -312,7 +312,7 @@ class AppendOnlyFile:
         return False
 
     def _take_back(self, written: int, *, tells: bool) -> int:
-        """Remove half a write from the file; how much of it could not be removed."""
+        """Truncate a partial write; return the number of its bytes that remain in the file."""
         assert self.file is not None, "something was written to it"
         try:
             self.file.truncate(self.increment_size)
@@ -343,7 +343,7 @@ class AppendOnlyFile:
             self.node.die(1)
 
     async def sync_now(self) -> bool:
-        """Bring what was written to the medium; tell whether that went well."""
+        """Fsync the file; return whether that succeeded."""
         if self.file is None:
             return True
         self._synced_size = self.increment_size
@@ -367,7 +367,8 @@ class AppendOnlyFile:
         try:
             await file.sync()
         except OSError as failure:
-            if failure.errno not in {errno.EBADF, errno.EINVAL}:  # it was closed meanwhile
+            # The file was closed in the meantime
+            if failure.errno not in {errno.EBADF, errno.EINVAL}:
                 self._note_sync_failure(failure)
         else:
             if self.sync_error:
@@ -390,7 +391,7 @@ class AppendOnlyFile:
 
 
 def _write_some(file: DiskFile, data: bytes) -> tuple[int, OSError | None]:
-    """Write as much as goes: how much it was, and why it was not all."""
+    """Write as much as possible; return the byte count and the error, if any."""
     written, rest = 0, memoryview(data)
     try:
         while rest:

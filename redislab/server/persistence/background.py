@@ -1,13 +1,12 @@
-"""Writing an image of the data to a file, a little at a time.
+"""Incremental writing of a dataset snapshot to a file, in place of Redis's fork.
 
-Redis forks, and the child writes the data as they were at that moment. Here the image itself stays
-what it was (`redislab.engine.snapshot`), and is written between the commands of clients: for two
-milliseconds at a time, then the loop is left alone for as long. So nobody waits for longer than
-that, and a save takes at most half of the node's time. In a simulation, where code takes no time, a
-quarter of a megabyte is written in a millisecond.
+Redis forks, and the child writes the data as of that moment. Here the image is a point-in-time view
+(`redislab.engine.snapshot`) that is written between client commands: two milliseconds of writing,
+then an equally long pause. So no client waits longer than that, and a save takes at most half of
+the node's time. In a simulation, where code takes no time, the rate is 256 KB per millisecond.
 
-A save that somebody waits for, as SAVE, is written as quickly as it goes; the node serves nobody
-meanwhile (`exclusive.py`), but its loop goes on.
+A foreground save such as SAVE runs at full speed. The node serves no clients in the meantime
+(`exclusive.py`), but its event loop keeps running.
 """
 
 from __future__ import annotations
@@ -22,52 +21,52 @@ if TYPE_CHECKING:
     from redislab.server.environment import DiskFile
     from redislab.server.node import Node
 
-# What may be written in the background, as Redis names its child process; one at a time.
+# The kinds of background job, named like Redis's child process types; one runs at a time.
 RDB, AOF = "RDB", "AOF"
 
 SLICE_S = 0.002
 SLICE_BYTES = 1 << 18
 _REST_LEAST_S = 0.001
-# So many bytes are brought to the medium at a time (`REDIS_AUTOSYNC_BYTES`): a large fsync at the
-# end would keep the disk from everybody else for long.
+# The bytes between incremental fsyncs (`REDIS_AUTOSYNC_BYTES`). One large fsync at the end would
+# monopolize the disk.
 _SYNC_BYTES = 4 << 20
-_DELAY_STEP_S = 0.1  # so often it is looked whether the delay still holds
+_DELAY_STEP_S = 0.1  # how often to check whether the delay is still configured
 
 
 class Image(Protocol):
-    """The data as they were at one moment, as the bytes of a file."""
+    """A point-in-time snapshot of the dataset, serialized as the bytes of a file."""
 
     @property
     def keys_total(self) -> int:
-        """How many keys there were."""
+        """The number of keys in the snapshot."""
         ...
 
     @property
     def keys_done(self) -> int:
-        """How many of them have been written."""
+        """The number of keys written so far."""
         ...
 
     @property
     def copied_bytes(self) -> int:
-        """What had to be kept aside because it was changed meanwhile."""
+        """The size of the values copied because they changed after the snapshot."""
         ...
 
     def __iter__(self) -> Iterator[bytes]:
-        """The bytes, in pieces."""
+        """Yield the file content in chunks."""
         ...
 
     def close(self) -> None:
-        """Let go of the data. May be called again."""
+        """Release the snapshot. Idempotent."""
         ...
 
 
 class Pace:
-    """How an image is written.
+    """A writer that saves an image in time slices.
 
     Args:
-        node: the node whose image it is.
-        gently: leave the loop alone half of the time.
-        incremental_fsync: bring it to the medium little by little; never, for None.
+        node: The node that owns the image.
+        throttled: Whether to pause for half of the time, leaving the loop to clients.
+        incremental_fsync: True to fsync periodically, False only at the end, None never.
     """
 
     def __init__(self, node: Node, *, gently: bool, incremental_fsync: bool | None) -> None:
@@ -76,13 +75,13 @@ class Pace:
         self.incremental_fsync = incremental_fsync
 
     async def write(self, image: Image, file: DiskFile) -> int:
-        """Write an image to a file, and bring the file to the medium.
+        """Write an image to a file and fsync it.
 
         Returns:
-            How many bytes it has.
+            The number of bytes written.
 
         Raises:
-            OSError: the disk did not take it.
+            OSError: A write or fsync failed.
         """
         clock = self.node.clock
         total = unsynced = 0
@@ -113,9 +112,9 @@ class Pace:
 
 
 async def delay_keys(node: Node, keys: int) -> None:
-    """For tests (`rdb-key-save-delay`): take longer for so many keys that have been written.
+    """Sleep for `rdb-key-save-delay` per written key, for tests.
 
-    It is in microseconds a key; below zero, a microsecond for every so many.
+    The setting is in microseconds per key; a negative value -n means one microsecond per n keys.
     """
     microseconds = node.config.rdb_key_save_delay
     each_us = 1 / -microseconds if microseconds < 0 else microseconds

@@ -1,4 +1,4 @@
-"""SAVE, BGSAVE, LASTSAVE and BGREWRITEAOF, and what DEBUG does with files.
+"""SAVE, BGSAVE, LASTSAVE, BGREWRITEAOF, and the persistence subcommands of DEBUG.
 
 Follows `src/rdb.c`, `src/aof.c` and `src/debug.c` of Redis 7.0.
 """
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
     from redislab.server.clients.client import Client
     from redislab.server.node import Node
 
-_FAILED = "ERR"  # Redis says no more
+_FAILED = "ERR"  # Redis gives no details
 _IN_PROGRESS = "ERR Background save already in progress"
 _OTHER_CHILD = (
     "ERR Another child process is active (AOF?): can't BGSAVE right now. Use BGSAVE SCHEDULE in "
@@ -37,7 +37,7 @@ _RELOAD_OPTIONS = "ERR DEBUG RELOAD only supports the MERGE, NOFLUSH and NOSAVE 
 
 @command("save")
 def save(c: Client, args: list[bytes]) -> Reply:
-    """SAVE: nobody is served until it is done."""
+    """SAVE: save an RDB file, serving no clients until it is done."""
     saving = c.node.persistence.saving
     if c.node.persistence.active == RDB:
         raise CommandError(_IN_PROGRESS)
@@ -72,13 +72,13 @@ def bgsave(c: Client, args: list[bytes]) -> Reply:
 
 @command("lastsave")
 def lastsave(c: Client, args: list[bytes]) -> Reply:
-    """LASTSAVE: when data was last saved; the start, where nothing was."""
+    """LASTSAVE: the Unix time of the last save, or of startup if there was none."""
     return integer(c.node.persistence.saving.last_save)
 
 
 @command("bgrewriteaof")
 def bgrewriteaof(c: Client, args: list[bytes]) -> Reply:
-    """BGREWRITEAOF: the reply comes when commands go to the new file."""
+    """BGREWRITEAOF: the reply is sent once commands go to the new incremental file."""
     node = c.node
     rewriting = node.persistence.rewriting
     if rewriting.running:
@@ -110,7 +110,7 @@ async def _answer(client: Client, block: Block, begun: asyncio.Future[bool]) -> 
 
 
 def debug_reload(c: Client, args: list[bytes]) -> Reply:
-    """DEBUG RELOAD [MERGE] [NOFLUSH] [NOSAVE]: save, forget, and load again."""
+    """DEBUG RELOAD [MERGE] [NOFLUSH] [NOSAVE]: save, flush the dataset, and load it again."""
     options = {word.lower() for word in args[2:]}
     if not options <= {b"merge", b"noflush", b"nosave"}:
         raise CommandError(_RELOAD_OPTIONS)
@@ -140,7 +140,7 @@ def debug_reload(c: Client, args: list[bytes]) -> Reply:
 
 
 def debug_loadaof(c: Client, args: list[bytes]) -> Reply:
-    """DEBUG LOADAOF: write what is to be written, forget, and load the append-only file again."""
+    """DEBUG LOADAOF: write the AOF buffer, flush the dataset, and load the AOF again."""
     node = c.node
     persistence = node.persistence
 
@@ -170,7 +170,7 @@ def debug_loadaof(c: Client, args: list[bytes]) -> Reply:
 
 
 def debug_flush_sleep(c: Client, args: list[bytes]) -> Reply:
-    """DEBUG AOF-FLUSH-SLEEP microseconds: let every write of the append-only file take longer."""
+    """DEBUG AOF-FLUSH-SLEEP microseconds: delay every AOF write."""
     try:
         microseconds = int(args[2])
     except ValueError:
@@ -180,7 +180,7 @@ def debug_flush_sleep(c: Client, args: list[bytes]) -> Reply:
 
 
 def empty(node: Node) -> None:
-    """Forget all data, and the libraries of functions."""
+    """Delete all keys and function libraries."""
     for database in node.engine.databases:
         database.clear()
     node.scripts.libraries.flush()

@@ -1,4 +1,4 @@
-"""Small things that everything here does with a disk (`environment.py` says what a disk is)."""
+"""File I/O helpers for persistence, on top of the `Disk` protocol in `environment.py`."""
 
 from __future__ import annotations
 
@@ -17,12 +17,12 @@ T = TypeVar("T")
 
 
 def error_text(failure: OSError) -> str:
-    """What the C library says of an error, as Redis logs it."""
+    """Return the `strerror` text of an error, as Redis logs it."""
     return os.strerror(failure.errno or errno.EIO)
 
 
 def is_directory(disk: Disk, path: str) -> bool:
-    """Whether there is such a directory."""
+    """Return whether a directory exists."""
     try:
         disk.listdir(path)
     except OSError:
@@ -31,7 +31,7 @@ def is_directory(disk: Disk, path: str) -> bool:
 
 
 def make_directory(disk: Disk, path: str) -> None:
-    """Make a directory if it is not there; raises OSError if that cannot be."""
+    """Create a directory unless it exists; raise OSError on failure."""
     try:
         disk.mkdir(path)
     except FileExistsError:
@@ -40,7 +40,7 @@ def make_directory(disk: Disk, path: str) -> None:
 
 
 def write_all(file: DiskFile, data: bytes) -> None:
-    """Write all of it; raises OSError where that does not go."""
+    """Write all data, retrying short writes; raise OSError on failure."""
     taken = file.write(data)
     if taken < len(data):
         rest = memoryview(data)[taken:]
@@ -52,13 +52,13 @@ def write_all(file: DiskFile, data: bytes) -> None:
 
 
 def read_pieces(file: DiskFile, size: int = 1 << 16) -> Iterator[bytes]:
-    """The rest of a file, in pieces."""
+    """Yield the rest of a file in chunks."""
     while piece := file.read(size):
         yield piece
 
 
 def read_file(disk: Disk, path: str) -> bytes:
-    """All of a small file; raises OSError."""
+    """Return the whole content of a small file; raise OSError on failure."""
     file = disk.open(path, "read")
     try:
         return b"".join(read_pieces(file))
@@ -67,13 +67,13 @@ def read_file(disk: Disk, path: str) -> bytes:
 
 
 def remove(disk: Disk, path: str) -> None:
-    """Take a file away, if it is there and that can be done."""
+    """Remove a file, ignoring errors."""
     with suppress(OSError):
         disk.unlink(path)
 
 
 def in_background(node: Node, work: Coroutine[Any, Any, T]) -> Task[T]:
-    """Do something beside everything else; it ends with the node."""
+    """Run a coroutine as a task that is canceled when the node stops."""
     task = node.loop.create_task(work)
     tasks = node.persistence.tasks
     tasks[task] = None

@@ -1,9 +1,8 @@
-"""Work that the whole server stands still for, such as SAVE, without stopping the event loop.
+"""Work that blocks all clients, such as SAVE, without blocking the event loop.
 
-Redis does such work in one go, and its clients wait because nobody looks at their requests. Here
-the work is a coroutine that lets the loop run from time to time, and the node serves nobody until
-it is done, as under DEBUG SLEEP. Inside a transaction there is no waiting: there the work is done
-in one go here too, and must not wait for the disk.
+Redis does such work synchronously, so its clients simply wait. Here the work is a coroutine that
+yields to the loop regularly, while the node serves no clients, as under DEBUG SLEEP. A transaction
+cannot wait, so there the work runs synchronously and must not await the disk.
 """
 
 from __future__ import annotations
@@ -20,13 +19,13 @@ if TYPE_CHECKING:
     from redislab.server.clients.client import Client
     from redislab.server.node import Node
 
-# Given whether it may wait for the disk, returns a reply, or raises CommandError.
+# Takes whether it may await the disk; returns a reply or raises CommandError.
 Work = Callable[[bool], Coroutine[Any, Any, bytes]]
 
 
 @contextmanager
 def standing_still(node: Node) -> Iterator[None]:
-    """Serve nobody until the block ends."""
+    """Suspend the node for the duration of the block."""
     node.stand_still()
     try:
         yield
@@ -35,11 +34,11 @@ def standing_still(node: Node) -> Iterator[None]:
 
 
 def reply_after(client: Client, work: Work) -> Reply:
-    """The reply of a command that takes its time.
+    """Run a slow command's work, blocking the client until its reply is ready.
 
     Args:
-        client: who has sent it.
-        work: what is to be done.
+        client: The client that sent the command.
+        work: The work that produces the reply.
     """
     if client.deny_blocking or client.session is None:
         return _at_once(work(False))
@@ -59,7 +58,7 @@ def reply_after(client: Client, work: Work) -> Reply:
 
 
 def _at_once(work: Coroutine[Any, Any, bytes]) -> bytes:
-    """Run a coroutine that only ever lets the loop run, without letting it."""
+    """Drive a coroutine to completion without the loop; it may only yield with `sleep(0)`."""
     while True:
         try:
             waits_for = work.send(None)

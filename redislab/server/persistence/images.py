@@ -1,9 +1,9 @@
-"""Images of a node's data as files, and data taken from such files.
+"""Serialize a node's dataset as an RDB or AOF base image, and set up RDB loading.
 
-An image has the data of the moment at which it is made, whatever is changed while it is written
-(`redislab.engine.snapshot`). It is an RDB file, or, for a base of the append-only file with
-`aof-use-rdb-preamble no`, the commands that make the data. Follows `rdbSaveInfoAuxFields` and
-`rdbLoadRio` in `src/rdb.c` and `rewriteAppendOnlyFileRio` in `src/aof.c` of Redis 7.0.
+An image holds the data as of its creation, regardless of changes while it is written
+(`redislab.engine.snapshot`). It is an RDB file or, for an AOF base with `aof-use-rdb-preamble no`,
+the commands that recreate the data. Follows `rdbSaveInfoAuxFields` and `rdbLoadRio` in `src/rdb.c`
+and `rewriteAppendOnlyFileRio` in `src/aof.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -28,12 +28,12 @@ _EMPTY_KEYS_TOLD = 10
 
 
 def rdb_image(node: Node) -> Image:
-    """The data as an RDB file."""
+    """Return an image of the dataset in RDB format."""
     return _rdb_image(node, is_base=False)
 
 
 def base_image(node: Node) -> Image:
-    """The data as a base of the append-only file."""
+    """Return an image of the dataset for an AOF base file."""
     if node.config.aof_use_rdb_preamble:
         return _rdb_image(node, is_base=True)
     return CommandImage(node)
@@ -50,7 +50,7 @@ def _rdb_image(node: Node, *, is_base: bool) -> RdbImage:
 
 
 class CommandImage:
-    """The data of a node as they are now, as commands that make them."""
+    """A snapshot of a node's dataset, serialized as the commands that recreate it."""
 
     def __init__(self, node: Node) -> None:
         self._snapshot = Snapshot(node.engine)
@@ -61,21 +61,21 @@ class CommandImage:
 
     @property
     def keys_total(self) -> int:
-        """How many keys there are."""
+        """The number of keys in the snapshot."""
         return self._snapshot.keys_total
 
     @property
     def keys_done(self) -> int:
-        """How many have been written."""
+        """The number of keys written so far."""
         return self._snapshot.keys_done
 
     @property
     def copied_bytes(self) -> int:
-        """About how much had to be kept aside because it was changed meanwhile."""
+        """The approximate size of the values copied because they changed after the snapshot."""
         return self._snapshot.copied_bytes
 
     def __iter__(self) -> Iterator[bytes]:
-        """The commands, one after the other; to be taken once."""
+        """Yield the encoded commands; the image can be iterated only once."""
         if self._timestamp is not None:
             yield timestamp(self._timestamp)
         for source in self._libraries:
@@ -86,17 +86,17 @@ class CommandImage:
                 yield from key_commands(key, value, expires_ms)
 
     def close(self) -> None:
-        """Let go of the data. May be called again."""
+        """Release the snapshot. Idempotent."""
         self._snapshot.close()
 
 
 def loader(node: Node, *, keep_expired: bool, merge: bool) -> RdbLoader:
-    """What takes a node's data from an RDB file; the log is told what it meets.
+    """Create an RDB loader that fills the node's dataset and logs what it finds.
 
     Args:
-        node: the node.
-        keep_expired: take keys whose time has come, too.
-        merge: let keys and libraries replace what is there.
+        node: The node.
+        keep_expired: Whether to load expired keys too.
+        merge: Whether loaded keys and libraries replace existing ones.
     """
     told = 0
 
@@ -131,7 +131,7 @@ def loader(node: Node, *, keep_expired: bool, merge: bool) -> RdbLoader:
 
 
 def tell_end(node: Node, loaded: RdbLoader) -> None:
-    """An RDB file is read to its end: the log tells how much it was."""
+    """Log the key counts after an RDB file has been loaded."""
     if loaded.reader.unchecked and node.config.rdbchecksum:
         node.log.warning(report.LOADED_WITHOUT_CHECKSUM)
     what = f"Done loading RDB, keys loaded: {loaded.loaded}, keys expired: {loaded.expired}"
@@ -142,14 +142,14 @@ def tell_end(node: Node, loaded: RdbLoader) -> None:
 
 
 def tell_damage(node: Node, name: str, loaded: RdbLoader, damage: RdbError, looked_at: int) -> None:
-    """Log what is wrong with a file, with the report of Redis's checker where Redis runs it.
+    """Log an RDB error, with the report of Redis's RDB checker where Redis would run it.
 
     Args:
-        node: the node.
-        name: of the file.
-        loaded: has read it as far as it goes.
-        damage: what it found.
-        looked_at: how far the load was when that was last looked at.
+        node: The node.
+        name: The file name.
+        loaded: The loader, stopped at the error.
+        damage: The error.
+        looked_at: The file offset at the last progress update.
     """
     log = node.log
     for line in report.fault_lines(damage, looked_at):

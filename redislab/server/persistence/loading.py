@@ -1,9 +1,9 @@
-"""Loading: how a node comes to its data when it starts, or is told to read them again.
+"""Load the dataset from the AOF or the RDB file, at startup or on DEBUG RELOAD.
 
-With `appendonly yes` the data are those of the append-only file, else those of the RDB file.
-Commands that do without data are served meanwhile; all others are told LOADING. What cannot be read
-ends the node, and leaves the files as they are. Follows `loadDataFromDisk` in
-`src/server.c`, `loadAppendOnlyFiles` in `src/aof.c` and `rdbLoad` in `src/rdb.c` of Redis 7.0.
+With `appendonly yes` the data comes from the AOF, otherwise from the RDB file. During loading,
+commands that need no data are served and all others get LOADING. An unreadable file makes the node
+exit, and the files stay unchanged. Follows `loadDataFromDisk` in `src/server.c`,
+`loadAppendOnlyFiles` in `src/aof.c` and `rdbLoad` in `src/rdb.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -29,22 +29,22 @@ if TYPE_CHECKING:
     from redislab.server.environment import DiskFile
     from redislab.server.node import Node
 
-# So much of a file is loaded in one go; with `key-load-delay`, which is per key, less.
+# The read chunk size; smaller with `key-load-delay`, which applies per key.
 _PIECE_BYTES = 1 << 15
 _SLOW_PIECE_BYTES = 1 << 12
 
 
 class Loading:
-    """The loads of one node.
+    """The dataset loader of one node, with its progress.
 
     Attributes:
-        running: whether data are being loaded.
-        started: when that began, in seconds since the epoch.
-        total_bytes: how much there is to load.
-        position: how much of it is loaded.
-        used_memory: what the RDB file says that its data took in memory.
-        keys_loaded, keys_expired: of the last RDB file: keys, and those whose time had come.
-        facts: what that file says of itself.
+        running: Whether the dataset is loading.
+        started: The Unix time at which loading started, in seconds.
+        total_bytes: The number of bytes to load.
+        position: The number of bytes loaded so far.
+        used_memory: The dataset's memory usage as recorded in the RDB file.
+        keys_loaded, keys_expired: The loaded and expired keys of the last RDB file.
+        aux_fields: The aux fields of that file.
     """
 
     def __init__(self, node: Node) -> None:
@@ -65,12 +65,12 @@ class Loading:
     # -- the start of a node -----------------------------------------------------------------------
 
     async def start_up(self) -> None:
-        """Load what the configuration says, and open the append-only file if there is to be one.
+        """Load the dataset, and open the AOF if it is enabled.
 
-        The node stands still meanwhile, but for the time that data are loaded.
+        The node stays suspended, except while the data itself is loading.
 
         Raises:
-            ExitError: that cannot be done.
+            ExitError: Loading or opening failed.
         """
         self._starting = True
         await self._load_and_open()
@@ -93,10 +93,10 @@ class Loading:
         await node.persistence.rewriting.remove_history()
 
     def read_manifest(self) -> None:
-        """Read the manifest, if there is one.
+        """Read the AOF manifest, if it exists.
 
         Raises:
-            ExitError: it cannot be read.
+            ExitError: The manifest is unreadable or invalid.
         """
         node = self.node
         log, rewriting = node.log, node.persistence.rewriting
@@ -139,7 +139,7 @@ class Loading:
         node.replication.restore(self.facts)
 
     async def _open_append_only_file(self) -> None:
-        """Open the last increment; make what is missing, a base for a start without data too."""
+        """Open the last incremental file, creating it and an initial base if they are missing."""
         node = self.node
         rewriting, disk, config = node.persistence.rewriting, node.environment.disk, node.config
         if not rewriting.make_directory():
@@ -165,8 +165,8 @@ class Loading:
             raise ExitError(1)
         aof = node.persistence.aof
         aof.open(file, file.size())
-        # What is in the file may be in the kernel's memory only, if the node was killed before; it
-        # is to be as safe as what is written from now on.
+        # After a kill, the existing content may still be only in the page cache. Sync it, so that
+        # it is as durable as later writes.
         await aof.sync_now()
         how = "Opening" if is_known else "Creating"
         node.log.notice(f"{how} AOF incr file {name} on server start")
@@ -194,10 +194,10 @@ class Loading:
     # -- the append-only file ----------------------------------------------------------------------
 
     async def load_append_only_file(self) -> Outcome:
-        """Load the files of the manifest.
+        """Load the files listed in the manifest.
 
         Raises:
-            ExitError: a snapshot among them is damaged.
+            ExitError: An RDB base or preamble is corrupt.
         """
         node = self.node
         rewriting, aof = node.persistence.rewriting, node.persistence.aof
@@ -244,7 +244,7 @@ class Loading:
         return size
 
     async def _take_old_file(self) -> None:
-        """Make the single file that a Redis before 7.0 has left the base of a directory."""
+        """Move a single-file AOF from before Redis 7.0 into the AOF directory as its base."""
         node = self.node
         config, disk, rewriting = node.config, node.environment.disk, node.persistence.rewriting
         name = config.appendfilename
@@ -281,14 +281,14 @@ class Loading:
     # -- RDB ---------------------------------------------------------------------------------------
 
     async def load_rdb_file(self, *, merge: bool = False) -> bool:
-        """Load the RDB file; False where Redis calls it an invalid argument, or only says so.
+        """Load the RDB file; return False for an error that is not fatal by itself.
 
         Args:
-            merge: keys that are there already are replaced.
+            merge: Whether to replace existing keys.
 
         Raises:
-            OSError: it cannot be read; FileNotFoundError, if there is none.
-            ExitError: it is damaged, and the node starts with it.
+            OSError: The file cannot be read; FileNotFoundError if it does not exist.
+            ExitError: The file is corrupt and the node is starting up.
         """
         node = self.node
         name = node.config.dbfilename
@@ -311,21 +311,21 @@ class Loading:
         merge: bool = False,
         quietly: bool = False,
     ) -> RdbReader | None:
-        """Load a snapshot from an open file.
+        """Load an RDB snapshot from an open file.
 
         Args:
-            file: the file.
-            piece: what was read of it before.
-            name: of the file, for the log.
-            is_base: it is a part of an append-only file: nothing in it has expired yet.
-            merge: keys that are there already are replaced.
-            quietly: a client has asked for it, and hears of any damage; the node does not end.
+            file: The file.
+            piece: The bytes already read from the file.
+            name: The file name, for the log.
+            is_base: Whether the snapshot is part of an AOF, in which case expired keys are kept.
+            merge: Whether to replace existing keys.
+            quietly: Whether corruption is reported to a requesting client instead of being fatal.
 
         Returns:
-            The reader, at the end of the snapshot; None for what is none at all.
+            The reader, positioned after the snapshot; None if the file is rejected.
 
         Raises:
-            ExitError: it is damaged.
+            ExitError: The snapshot is corrupt.
         """
         node = self.node
         keep_expired = is_base or node.config.replicaof is not None
@@ -359,7 +359,7 @@ class Loading:
         return reader
 
     def _looked_at(self, reader: RdbReader) -> int:
-        """Up to where a load was when Redis looked last, which it does every so many bytes."""
+        """Return the offset of Redis's last progress update, which happens at fixed intervals."""
         interval = self.node.config.loading_process_events_interval_bytes
         return reader.offset // interval * interval if interval else 0
 
@@ -367,7 +367,7 @@ class Loading:
 
     @asynccontextmanager
     async def _going_on(self, total_bytes: int) -> AsyncIterator[None]:
-        """Data are being loaded: nothing expires, and nothing is sent on."""
+        """Put the node in the loading state, in which nothing expires or is propagated."""
         node = self.node
         engine = node.engine
         self.running = engine.loading = True
@@ -391,13 +391,13 @@ class Loading:
             node.refresh()
 
     async def tick(self, delay_us: float = 0.0) -> None:
-        """Let the loop run if it is time.
+        """Yield to the event loop if the time slice is used up.
 
         Args:
-            delay_us: for tests: take so many microseconds longer.
+            delay_us: Extra microseconds to sleep, for tests.
 
         Raises:
-            ExitError: the node was told to end meanwhile.
+            ExitError: The node started shutting down in the meantime.
         """
         clock = self.node.clock
         if delay_us > 0:

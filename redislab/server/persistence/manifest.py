@@ -1,14 +1,14 @@
-"""The manifest of an append-only file: which files it is made of, as plain data.
+"""The AOF manifest: an immutable list of the files that make up the append-only file.
 
-Since 7.0 an append-only file is a directory (`src/aof.c`): at most one *base*, a snapshot from the
-time of the last rewrite, and *increments*, the commands since. The manifest lists them, one a line:
+Since Redis 7.0 the AOF is a directory (`src/aof.c`) with at most one *base*, a snapshot from the
+last rewrite, and *increments* with the commands since then. The manifest has one line per file:
 
     file appendonly.aof.2.base.rdb seq 2 type b
     file appendonly.aof.1.incr.aof seq 1 type h
     file appendonly.aof.2.incr.aof seq 2 type i
 
-A file of type h is *history*: a rewrite has made it superfluous, and it is yet to be removed. A
-manifest is never changed: each step from one set of files to the next makes another manifest.
+A file of type h is *history*: made obsolete by a rewrite, but not yet deleted. Each change to the
+set of files creates a new `Manifest`.
 """
 
 from __future__ import annotations
@@ -28,16 +28,16 @@ _KINDS: dict[str, Kind] = {"b": BASE, "h": HISTORY, "i": INCREMENT}
 
 _LINE_MAX = 1024
 _FORMAT = "Invalid AOF manifest file format"
-# An ordinary name is written as it is, any other one in quotes.
+# File names that contain any of these bytes are quoted.
 _QUOTED = frozenset(b"\"'\\ \n\r\t\a\b\v\f")
 
 
 class ManifestError(Exception):
-    """A manifest cannot be read; the message is Redis's.
+    """An invalid manifest, with Redis's error message.
 
     Attributes:
-        number: of the line that is wrong.
-        line: that line, or None where Redis does not show it.
+        number: The number of the invalid line.
+        line: The text of that line, or None if Redis does not show it.
     """
 
     def __init__(self, reason: str, number: int, line: str | None = None) -> None:
@@ -48,14 +48,14 @@ class ManifestError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class AofFile:
-    """One file of an append-only file."""
+    """A manifest entry: one base, incremental or history file."""
 
     name: str
     sequence: int
     kind: Kind
 
     def line(self) -> str:
-        """It as a line of the manifest."""
+        """Format the entry as a manifest line."""
         raw = self.name.encode("utf-8", "surrogateescape")
         plain = all(0x20 < byte < 0x7F and byte not in _QUOTED for byte in raw)
         return f"file {self.name if plain else quote(raw)} seq {self.sequence} type {self.kind}\n"
@@ -63,13 +63,13 @@ class AofFile:
 
 @dataclass(frozen=True, slots=True)
 class Manifest:
-    """The files of an append-only file.
+    """The files that make up an AOF.
 
     Attributes:
-        base: the snapshot that comes first, if there is one.
-        history: what is to be removed, the newest first.
-        increments: the commands since, in order; the last one is written to.
-        base_sequence, increment_sequence: the highest numbers given so far.
+        base: The base snapshot, if there is one.
+        history: The obsolete files awaiting deletion, newest first.
+        increments: The incremental files in order; new commands go to the last one.
+        base_sequence, increment_sequence: The highest sequence numbers assigned so far.
     """
 
     base: AofFile | None = None
@@ -80,45 +80,45 @@ class Manifest:
 
     @property
     def loaded(self) -> tuple[AofFile, ...]:
-        """The files that make up the data, in order."""
+        """The base and incremental files, in load order."""
         return (*(() if self.base is None else (self.base,)), *self.increments)
 
     def text(self) -> str:
-        """The manifest as it is written."""
+        """Serialize the manifest."""
         base = () if self.base is None else (self.base,)
         return "".join(file.line() for file in (*base, *self.history, *self.increments))
 
     # -- steps -----------------------------------------------------------------------------------
 
     def with_base(self, filename: str, suffix: str) -> Manifest:
-        """One with a new base, in place of the present one, which becomes history.
+        """Return a copy with a new base; the current base becomes history.
 
         Args:
-            filename: `appendfilename`.
-            suffix: `rdb` or `aof`, after what the new base is written in.
+            filename: The value of `appendfilename`.
+            suffix: `rdb` or `aof`, depending on the format of the new base.
         """
         number = self.base_sequence + 1
         base = AofFile(f"{filename}.{number}.base.{suffix}", number, BASE)
         return replace(self, base=base, base_sequence=number, history=self._history(self.base))
 
     def with_old_file(self, filename: str) -> Manifest:
-        """One whose base is the single file of a Redis before 7.0."""
+        """Return a copy whose base is a single-file AOF from before Redis 7.0."""
         return replace(self, base=AofFile(filename, 1, BASE), base_sequence=1)
 
     def with_increment(self, filename: str) -> Manifest:
-        """One with a new increment after the others."""
+        """Return a copy with a new incremental file appended."""
         number = self.increment_sequence + 1
         file = AofFile(f"{filename}.{number}.incr.aof", number, INCREMENT)
         return replace(self, increments=(*self.increments, file), increment_sequence=number)
 
     def rewritten(self, *, keep_last: bool) -> Manifest:
-        """One whose increments have become history, all but the last if that one is written to."""
+        """Return a copy with the increments moved to history, except the last if `keep_last`."""
         kept = self.increments[-1:] if keep_last else ()
         gone = self.increments[: len(self.increments) - len(kept)]
         return replace(self, increments=kept, history=self._history(*reversed(gone)))
 
     def without_history(self) -> Manifest:
-        """One that has forgotten what was to be removed."""
+        """Return a copy without the history files."""
         return replace(self, history=())
 
     def _history(self, *files: AofFile | None) -> tuple[AofFile, ...]:
@@ -130,10 +130,10 @@ class Manifest:
 
 
 def parse(data: bytes) -> Manifest:
-    """Read a manifest.
+    """Parse a manifest.
 
     Raises:
-        ManifestError: it is not one that Redis would take.
+        ManifestError: Redis would reject the manifest.
     """
     manifest = Manifest()
     rest, number = data, 0
@@ -155,7 +155,7 @@ def parse(data: bytes) -> Manifest:
 
 
 def _with_line(manifest: Manifest, line: bytes, number: int) -> Manifest:
-    """The manifest with what one more line tells."""
+    """Parse one line and return the manifest with its file added."""
 
     def fail(reason: str) -> ManifestError:
         return ManifestError(reason, number, line.decode("utf-8", "surrogateescape"))
@@ -175,7 +175,7 @@ def _with_line(manifest: Manifest, line: bytes, number: int) -> Manifest:
             case b"type":
                 kind = value[:1].decode("latin-1")
             case _:
-                pass  # a later version may tell more of a file
+                pass  # later versions may add fields
     if not name or not sequence or not kind:
         raise fail(_FORMAT)
     if kind not in _KINDS:

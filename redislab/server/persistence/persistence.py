@@ -1,4 +1,4 @@
-"""The persistence of one node: its parts, and what the rest of the node asks of them."""
+"""`Persistence`: the node's interface to RDB saving, the AOF and loading."""
 
 from __future__ import annotations
 
@@ -31,14 +31,14 @@ _RDB_FAILED = (
 
 
 class Persistence:
-    """What one node does with its disk.
+    """The persistence components of one node.
 
     Attributes:
-        saving: its RDB file.
-        aof: its append-only file, as far as it is written to.
-        rewriting: the files of that, and how they become fewer.
-        loading: how it reads them.
-        tasks: what goes on beside the commands, to be ended with the node.
+        saving: Saves the RDB file.
+        aof: Appends commands to the AOF.
+        rewriting: Manages and rewrites the AOF files.
+        loading: Loads the dataset.
+        tasks: The background tasks to cancel when the node stops.
     """
 
     def __init__(self, node: Node) -> None:
@@ -55,16 +55,16 @@ class Persistence:
             node.config.on_change(name, node.refresh)
 
     async def start_up(self) -> None:
-        """Load the data; the node's start waits for it.
+        """Load the dataset during node startup.
 
         Raises:
-            ExitError: that cannot be done.
+            ExitError: Loading failed.
         """
         self.saving.begin()
         await self.loading.start_up()
 
     def abandon(self) -> None:
-        """The node ends: nothing more is done, and nothing cleaned up."""
+        """Cancel all work when the node stops, without cleaning up files."""
         self.saving.abandon()
         self.rewriting.abandon()
         for task in list(self.tasks):
@@ -72,13 +72,13 @@ class Persistence:
 
     @property
     def active(self) -> str | None:
-        """What is being written in the background now, as Redis names its child: "RDB", "AOF"."""
+        """The running background job, named like Redis's child type: "RDB", "AOF" or None."""
         if self.saving.running or self.node.replication.masterside.transfers.target:
             return RDB
         return AOF if self.rewriting.running else None
 
     def cron(self) -> None:
-        """What is begun or looked after now and then; the order is that of `serverCron`."""
+        """Start due saves and rewrites and maintain the AOF, in the order of `serverCron`."""
         if self.loading.running:
             return
         if self.active is None:
@@ -91,7 +91,7 @@ class Persistence:
             self.saving.start_scheduled()
 
     def reset_statistics(self) -> None:
-        """CONFIG RESETSTAT."""
+        """Reset the statistics, for CONFIG RESETSTAT."""
         self.aof.delayed = 0
         self.saving.saves = 0
         self.rewriting.rewrites = self.rewriting.failures = 0
@@ -100,11 +100,11 @@ class Persistence:
 
     @property
     def is_plain(self) -> bool:
-        """Whether no command can be refused because of the disk."""
+        """Whether the node is neither loading nor rejecting writes after a disk error."""
         return not self.loading.running and self.write_refusal() is None
 
     def write_refusal(self) -> str | None:
-        """The error for a command that writes, or None while the disk takes everything."""
+        """Return the MISCONF error for writes, or None if persistence is healthy."""
         config = self.node.config
         if config.stop_writes_on_bgsave_error and config.save and not self.saving.last_ok:
             return _RDB_FAILED
@@ -113,7 +113,7 @@ class Persistence:
         return None
 
     def check_write(self, client: Client, entry: Entry, args: list[bytes]) -> None:
-        """Refuse a command that writes, and PING, while the disk does not take what is written.
+        """Reject writes and PING while persistence is failing.
 
         Raises:
             CommandError: MISCONF.
@@ -125,7 +125,7 @@ class Persistence:
             raise CommandError(refusal)
 
     def check_loading(self, entry: Entry) -> None:
-        """Refuse a command that needs the data while they are loaded.
+        """Reject a command that needs the dataset while it is loading.
 
         Raises:
             CommandError: LOADING.
@@ -136,7 +136,7 @@ class Persistence:
     # -- what happens elsewhere --------------------------------------------------------------------
 
     def _emptied(self) -> None:
-        """FLUSHALL: what is being saved is gone, and the RDB file is to be empty too."""
+        """Cancel running saves after FLUSHALL; with save points, save an empty RDB file."""
         if self.loading.running:
             return
         self.saving.cancel()
@@ -150,7 +150,7 @@ class Persistence:
             finally:
                 self.node.outbox.unblock()
 
-        # The reply has to wait; other clients need not.
+        # The reply must wait for the save; other clients' commands can still run.
         self.node.outbox.block()
         in_background(self.node, save())
 

@@ -1,7 +1,8 @@
-"""The commands that make a value again: a base of the append-only file that is no snapshot.
+"""Generate the commands that recreate a value, for an AOF base without an RDB preamble.
 
-Follows `rewriteAppendOnlyFileRio` and its kin in `src/aof.c` of Redis 7.0: collections come in
-commands of at most 64 elements, a stream as its entries, its counters, and then its groups.
+Follows `rewriteAppendOnlyFileRio` and its helpers in `src/aof.c` of Redis 7.0. Collections are
+split into commands of at most 64 elements. A stream is written as its entries, its counters and
+then its groups.
 """
 
 from __future__ import annotations
@@ -22,12 +23,12 @@ Words = Sequence[bytes]
 
 
 def key_commands(key: bytes, value: Any, expires_ms: int | None) -> Iterator[bytes]:
-    """The commands, encoded, that make a key with its value and its expiry.
+    """Yield the encoded commands that recreate a key with its value and expiry.
 
     Args:
-        key: the key.
-        value: any of the values that a database holds.
-        expires_ms: when it expires, in milliseconds since the epoch.
+        key: The key.
+        value: A value of any type.
+        expires_ms: The expiry as a Unix time in milliseconds, or None.
     """
     for words in _REBUILD[type(value)](key, value):
         yield bulks(words)
@@ -36,7 +37,7 @@ def key_commands(key: bytes, value: Any, expires_ms: int | None) -> Iterator[byt
 
 
 def library_command(source: bytes) -> bytes:
-    """The command that loads a library of functions."""
+    """Return the encoded command that loads a function library."""
     return bulks((b"FUNCTION", b"LOAD", source))
 
 

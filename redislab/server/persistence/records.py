@@ -1,9 +1,8 @@
-"""The commands of an append-only file as bytes: written one after the other, and read back.
+"""The AOF command format: an incremental parser, and encoders for SELECT and timestamps.
 
-A file is a sequence of requests as a client would send them, with comments in between
-(`#TS:<seconds>`). Redis reads it in a way of its own (`loadSingleAppendOnlyFile` in `src/aof.c` of
-Redis 7.0), laxer than it reads a client, and what it says of a damaged file depends on the details:
-whether the file just ends too early, which is what a crash leaves, or holds what nobody wrote.
+A file is a sequence of RESP requests with annotations in between (`#TS:<seconds>`). Redis parses it
+more leniently than client input (`loadSingleAppendOnlyFile` in `src/aof.c` of Redis 7.0). Its error
+depends on whether the file is truncated, as after a crash, or malformed.
 """
 
 from __future__ import annotations
@@ -11,10 +10,10 @@ from __future__ import annotations
 from redislab.wire.cnumbers import strtoll
 from redislab.wire.resp import bulks
 
-LINE_MAX = 1023  # a comment or a length is not longer, its line end included
+LINE_MAX = 1023  # the longest annotation or length line, including the terminator
 _STAR, _DOLLAR = b"*$"
-_INTEGER_MAX = 2**31 - 1  # more words than this in a command are no number to Redis
-# More bytes than this in a word Redis could not get memory for.
+_INTEGER_MAX = 2**31 - 1  # the largest argument count that Redis parses
+# Redis could not allocate a larger argument.
 _WORD_MAX = 2**40
 
 
@@ -23,28 +22,28 @@ class EndedEarlyError(Exception):
 
 
 class MalformedError(Exception):
-    """The file holds what is no command."""
+    """The file contains data that is not a command."""
 
 
 class UnreadableError(Exception):
-    """Redis takes this for an error of reading, though the file is read well: a `*` and a null."""
+    """A `*` followed by a NUL byte, which Redis reports as a read error."""
 
 
 def timestamp(unix_seconds: int) -> bytes:
-    """The comment that tells when what follows was written."""
+    """Encode a timestamp annotation for the commands that follow."""
     return b"#TS:%d\r\n" % unix_seconds
 
 
 def select(database: int) -> bytes:
-    """The command that says which database what follows is in."""
+    """Encode a SELECT for the commands that follow."""
     return bulks((b"SELECT", b"%d" % database))
 
 
 class Records:
-    """The commands of a file that comes in pieces.
+    """An incremental parser for the commands of an AOF.
 
     Attributes:
-        offset: of the byte after the last command that was read, from where the first piece began.
+        offset: The file offset just after the last parsed command.
     """
 
     def __init__(self, offset: int = 0) -> None:
@@ -55,11 +54,11 @@ class Records:
 
     @property
     def wanted(self) -> int:
-        """How many bytes the next piece had better have."""
+        """The recommended size of the next chunk."""
         return max(1 << 16, len(self._buffer) - self._at)
 
     def feed(self, piece: bytes) -> None:
-        """Take the next piece of the file; an empty one is its end."""
+        """Add the next chunk of the file; an empty chunk marks the end."""
         if piece:
             self._buffer = self._buffer[self._at :] + piece if self._buffer else piece
             self._at = 0
@@ -67,15 +66,15 @@ class Records:
             self._ended = True
 
     def next(self) -> list[bytes] | None:
-        """The next command.
+        """Parse the next command.
 
         Returns:
-            Its words, or None if more of the file is needed, or if it has come to its end.
+            The command's arguments, or None if more data is needed or the file has ended.
 
         Raises:
-            EndedEarlyError: the file has ended in the middle of the command.
-            MalformedError: there is no command.
-            UnreadableError: as it says.
+            TruncatedError: The file ends in the middle of a command.
+            MalformedError: The data is not a command.
+            UnreadableError: Redis would report a read error.
         """
         words = self._usual()
         if words is not None:
@@ -93,7 +92,7 @@ class Records:
         return words
 
     def _usual(self) -> list[bytes] | None:
-        """The next command if all of it is here and nothing about it is strange: the quick way."""
+        """Parse the next command if it is complete and well formed; otherwise return None."""
         buffer, began = self._buffer, self._at
         find = buffer.find
         end = find(b"\n", began)
@@ -152,11 +151,11 @@ class Records:
         end = begin + length
         if end + 2 > len(self._buffer):
             raise _NeedMoreError
-        self._at = end + 2  # whatever the two bytes are
+        self._at = end + 2  # the two terminator bytes are not checked
         return self._buffer[begin:end]
 
     def _line(self) -> bytes:
-        """The next line as `fgets` reads it: with its end, and no longer than its buffer."""
+        """Read a line like `fgets`: including its terminator, and at most `LINE_MAX` bytes."""
         begin = self._at
         end = self._buffer.find(b"\n", begin, begin + LINE_MAX) + 1
         if not end:
@@ -170,11 +169,11 @@ class Records:
 
 
 class _NeedMoreError(Exception):
-    """What has come so far ends too early."""
+    """The buffered data ends in the middle of a command."""
 
 
 def _number(line: bytes) -> int:
-    """The number after the first byte of a line, as far as it is one (`atoi`)."""
+    """Parse the leading integer after a line's first byte, like `atoi`."""
     try:
         return int(line[1:])
     except ValueError:

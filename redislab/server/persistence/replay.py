@@ -1,11 +1,11 @@
-"""Replaying one file of an append-only file: its commands are run as a client's would be.
+"""Replay one AOF file by running its commands through a fake client.
 
-Follows `loadSingleAppendOnlyFile` in `src/aof.c` of Redis 7.0. Where the file ends in the middle of
-a command, as a crash leaves it, `aof-load-truncated` decides: the file is cut behind the last whole
-command, or nothing is touched and the node does not start. In one detail we differ. Where that
-command stands in a transaction, Redis cuts in the middle of the transaction: what it writes next
-belongs to that, and is lost with it at the next start. Here the transaction is cut off too. And a
-file that others follow, which Redis cuts before it refuses to start, is left as it is.
+Follows `loadSingleAppendOnlyFile` in `src/aof.c` of Redis 7.0. If the file ends in the middle of a
+command, as after a crash, `aof-load-truncated` decides whether it is truncated after the last
+complete command or the node refuses to start. There are two differences from Redis. If that command
+is inside a transaction, Redis truncates mid-transaction, so its later writes join the transaction
+and are lost at the next start; here the whole transaction is removed. And Redis truncates a file
+that is not the last one before refusing to start; here it is left unchanged.
 """
 
 from __future__ import annotations
@@ -58,7 +58,7 @@ _PANIC = (
 
 
 class Outcome(Enum):
-    """What came of reading a file."""
+    """The result of loading an AOF file."""
 
     LOADED = "loaded"
     TRUNCATED = "loaded, and its end cut off"
@@ -68,16 +68,16 @@ class Outcome(Enum):
 
 
 class _UnknownCommandError(Exception):
-    """A command that there is not."""
+    """The file contains an unknown command."""
 
 
 class Replay:
-    """The replay of one file.
+    """The replay of one AOF file.
 
     Args:
-        loading: the load that it is a part of.
-        name: of the file, in the directory of the append-only file.
-        is_last: no other file comes after it: only such a one may lack its end.
+        loading: The load that this replay belongs to.
+        name: The file name within the AOF directory.
+        is_last: Whether this is the last file, the only one that may be truncated.
     """
 
     def __init__(self, loading: Loading, name: str, *, is_last: bool) -> None:
@@ -88,13 +88,13 @@ class Replay:
         self.path = self.node.persistence.rewriting.path(name)
         client = self.client = Client(self.node, _AOF_CLIENT_ID, None)
         client.deny_blocking = client.authenticated = True
-        client.is_master = True  # it is obeyed like one, by a replica too
+        client.is_master = True  # like a master, it may write even on a replica
         client.waits_itself = True
-        # Up to where the file is good: behind the last whole command, before an open transaction.
+        # The offset after the last complete command that is not inside an open transaction.
         self._good = 0
 
     async def run(self) -> Outcome:
-        """Replay it; what came of that. The log has the details."""
+        """Replay the file and return the outcome; details are logged."""
         log = self.node.log
         try:
             file = self.node.environment.disk.open(self.path, "read")
@@ -144,7 +144,7 @@ class Replay:
         return Outcome.LOADED
 
     async def _read_rdb(self, file: DiskFile, piece: bytes) -> tuple[int, bytes] | None:
-        """Load the snapshot that the file begins with; where it ends, and what follows there."""
+        """Load the file's leading RDB snapshot; return its end offset and the bytes after it."""
         log = self.node.log
         is_old = self.name == self.node.config.appendfilename
         what = "RDB preamble of the AOF file" if is_old else "RDB base file"
@@ -184,11 +184,11 @@ class Replay:
                 await loading.tick(delay_us)
 
     async def _run(self, words: list[bytes]) -> None:
-        """Run one command; its errors are logged.
+        """Run one command and log its errors.
 
         Raises:
-            ExitError: they are not to be lived with (`propagation-error-behavior panic`), or the
-                node was told to end while a slow script ran.
+            ExitError: An error is fatal (`propagation-error-behavior panic`), or the node started
+                shutting down during a slow script.
         """
         client = self.client
         try:
@@ -213,7 +213,7 @@ class Replay:
         assert isinstance(reply, bytes), f"{entry.name} must not wait while it is replayed"
 
     async def _wait_for(self, outcome: asyncio.Future[bytes]) -> bytes:
-        """The reply of a script that is slow: the loop runs between two pieces of it."""
+        """Await the reply of a slow script, which yields to the loop between time slices."""
         try:
             return await outcome
         except asyncio.CancelledError:
@@ -222,12 +222,12 @@ class Replay:
             raise
 
     def _ends_early(self) -> Outcome:
-        """The file ends where nothing ends: cut it, or give up, as the configuration says."""
+        """Truncate an incomplete file or fail, depending on `aof-load-truncated`."""
         log, name = self.node.log, self.name
         if self.node.config.aof_load_truncated:
             log.warning(f"!!! Warning: short read while loading the AOF file {name}!!!")
             if not self.is_last:
-                return Outcome.TRUNCATED  # nothing will be loaded, so nothing is cut off
+                return Outcome.TRUNCATED  # loading will fail, so leave the file unchanged
             log.warning(f"!!! Truncating the AOF {name} at offset {self._good} !!!")
             try:
                 file = self.node.environment.disk.open(self.path, "append")

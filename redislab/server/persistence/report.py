@@ -1,8 +1,7 @@
-"""What INFO tells of persistence, field by field (`genRedisInfoString` in `src/server.c`, 7.0).
+"""The persistence section of INFO (`genRedisInfoString` in `src/server.c` of Redis 7.0).
 
-Redis tells here what its child process costs: the pages that are copied because they change while
-the child has them (copy on write). Here it is the bytes of values that were kept aside for an image
-because they were about to change.
+The copy-on-write fields of Redis count the pages copied while its child process runs. Here they
+count the bytes of values that were copied for a snapshot before being changed.
 """
 
 from __future__ import annotations
@@ -18,7 +17,7 @@ Fields = list[tuple[str, object]]
 
 
 def fields(node: Node) -> Fields:
-    """The fields of the section, in Redis's order."""
+    """Return the section's fields in the same order as Redis."""
     persistence = node.persistence
     saving, aof, rewriting = persistence.saving, persistence.aof, persistence.rewriting
     loading, transfers = persistence.loading, node.replication.masterside.transfers
@@ -73,7 +72,7 @@ def fields(node: Node) -> Fields:
 
 
 def _progress(node: Node, now: int) -> Fields:
-    """How far loading is."""
+    """Return the loading progress fields."""
     loading = node.persistence.loading
     total, position, used = loading.total_bytes, loading.position, loading.used_memory
     share, left = 0.0, 1

@@ -1,14 +1,14 @@
-"""The files of an append-only file: which there are, and how a rewrite makes fewer of them.
+"""AOF rewriting, and management of the base, incremental and manifest files.
 
-A rewrite takes the data as they are and writes them to a new base. From that moment on commands go
-to a new increment, so that base and increment together are the data; when the base is whole, the
-manifest is replaced by one that names these two, and what was there before is removed. Whenever the
-node dies, the manifest names files that are the data together.
+A rewrite writes a snapshot of the data to a new base. From that moment commands go to a new
+increment, so the two together hold the dataset. When the base is complete, the manifest is replaced
+by one that lists these two, and the old files are removed. Whenever the node crashes, the manifest
+lists a complete dataset.
 
-Follows `src/aof.c` of Redis 7.0, with two differences. Redis does the few steps of a switch in one
-go, its fsyncs among them; here the loop goes on meanwhile, and it is the commands that wait in the
-buffer, with their replies, until the new increment is in the manifest. And the increment before is
-brought to the medium before that: no power failure leaves a hole in the middle of the data.
+Follows `src/aof.c` of Redis 7.0, with two differences. Redis switches increments synchronously,
+including the fsyncs; here the loop keeps running, and commands and their replies are held until the
+new increment is in the manifest. And the previous increment is synced first, so a power failure
+cannot leave a hole in the middle of the data.
 """
 
 from __future__ import annotations
@@ -32,7 +32,7 @@ if TYPE_CHECKING:
     from redislab.server.environment import DiskFile
     from redislab.server.node import Node
 
-_FAILURES_MAX = 3  # in a row, before rewrites are put off
+_FAILURES_MAX = 3  # consecutive failures before rewrites back off
 _DELAY_MINUTES_MAX = 60
 
 _OTHER_WORK = (
@@ -53,18 +53,18 @@ _CANNOT_ENABLE = (
 
 
 class Rewriting:
-    """The files of one node's append-only file, and their rewrites.
+    """The AOF files of one node and their rewrites.
 
     Attributes:
-        manifest: what files there are.
-        image: the data that are being written to a new base, or None.
-        last_ok: whether the last rewrite went well.
-        last_seconds: how long it took; -1 before the first.
-        started: when the present one was begun, in seconds since the epoch.
-        scheduled: one is to begin as soon as nothing else is in the way.
-        rewrites: how many there were, failed ones among them.
-        failures: how many failed in a row.
-        copied_bytes: what the last one had to keep aside for changes.
+        manifest: The current set of files.
+        image: The snapshot being written to a new base, or None.
+        last_ok: Whether the last rewrite succeeded.
+        last_seconds: The duration of the last rewrite; -1 before the first.
+        started: The Unix time at which the current rewrite started, in seconds.
+        scheduled: Whether a rewrite should start once no other job is running.
+        rewrites: The number of rewrites, including failed ones.
+        failures: The number of consecutive failures.
+        copied_bytes: The bytes that the last rewrite copied because values changed.
     """
 
     def __init__(self, node: Node) -> None:
@@ -80,20 +80,20 @@ class Rewriting:
         self.copied_bytes = 0
         self._task: asyncio.Task[None] | None = None
         self._begun: asyncio.Future[bool] | None = None
-        self._is_rdb = True  # the base that is written now
+        self._is_rdb = True  # the format of the base being written
         self._delay_minutes = 0
         self._delayed_until = 0
-        # One change of the manifest at a time.
+        # Serializes changes to the manifest.
         self._changing = asyncio.Lock()
 
     @property
     def running(self) -> bool:
-        """Whether a rewrite goes on."""
+        """Whether a rewrite is in progress."""
         return self._task is not None
 
     @property
     def temporary_name(self) -> str:
-        """The name of a base before it is whole."""
+        """The name of a base file while it is being written."""
         return f"temp-rewriteaof-bg-{self.node.environment.process_id}.aof"
 
     @property
@@ -102,14 +102,14 @@ class Rewriting:
         return f"temp-{self.node.config.appendfilename}.incr"
 
     def path(self, name: str) -> str:
-        """Where a file of the append-only file is."""
+        """Return the path of a file in the AOF directory."""
         config = self.node.config
         return config.absolute(f"{config.appenddirname}/{name}")
 
     # -- when it is time ---------------------------------------------------------------------------
 
     def start_scheduled(self) -> None:
-        """Begin the rewrite that was put off."""
+        """Start a scheduled rewrite."""
         if self.scheduled and not self._is_limited():
             self.start()
 
@@ -130,7 +130,7 @@ class Rewriting:
             self.start()
 
     def _is_limited(self) -> bool:
-        """Whether rewrites have failed so often that the next one has to wait."""
+        """Return whether the next rewrite must wait because of repeated failures."""
         if self.failures < _FAILURES_MAX:
             self._delay_minutes = self._delayed_until = 0
             return False
@@ -151,11 +151,11 @@ class Rewriting:
     # -- a rewrite ---------------------------------------------------------------------------------
 
     def start(self) -> asyncio.Future[bool] | None:
-        """Begin a rewrite.
+        """Start a rewrite.
 
         Returns:
-            What becomes true once it has really begun, and false if it cannot; None if something
-            else is being written, or the disk refuses at once.
+            A future that resolves to whether the rewrite started; None if another job is running or
+                a file operation fails immediately.
         """
         node, aof = self.node, self.node.persistence.aof
         if node.persistence.active is not None:
@@ -176,7 +176,7 @@ class Rewriting:
         self._is_rdb = node.config.aof_use_rdb_preamble
         self.started = _now(node)
         if aof.state is State.WAITS_FOR_REWRITE and increment is not None:
-            # Commands are kept from this moment on, which the base will begin with.
+            # Buffer commands from now on, which is the moment that the base captures.
             aof.switch(increment)
             increment = None
         if increment is not None:
@@ -187,7 +187,7 @@ class Rewriting:
         return self._begun
 
     def cancel(self) -> None:
-        """End the rewrite that goes on, as if its process had been killed."""
+        """Cancel the running rewrite, as if its child process had been killed."""
         task, self._task = self._task, None
         if task is None:
             return
@@ -200,12 +200,12 @@ class Rewriting:
         self._let_go()
 
     def abandon(self) -> None:
-        """The node ends: leave everything as it is."""
+        """Cancel the rewrite when the node stops, without cleaning up files."""
         if self._task is not None:
             self._task.cancel()
 
     async def settle(self) -> None:
-        """Wait until the file that is written to is the one that the manifest tells."""
+        """Wait for a pending manifest change, so that the manifest lists the open file."""
         async with self._changing:
             pass
 
@@ -242,7 +242,7 @@ class Rewriting:
             self._try_again()
 
     async def _switch(self, increment: DiskFile) -> bool:
-        """Let commands go to a new increment, which the manifest names from now on."""
+        """Add a new increment to the manifest and start appending to it."""
         aof = self.node.persistence.aof
         async with self._changing:
             manifest = self.manifest.with_increment(self.node.config.appendfilename)
@@ -252,14 +252,14 @@ class Rewriting:
         return True
 
     def _thaw(self) -> None:
-        """Let commands be written again, and their replies leave."""
+        """Resume AOF writes and release the held replies."""
         aof = self.node.persistence.aof
         if aof.frozen:
             aof.frozen = False
             self.node.outbox.unblock()
 
     async def _write_base(self, image: Image) -> bool:
-        """Write the data to a temporary file; tell whether it is whole."""
+        """Write the snapshot to a temporary file; return whether that succeeded."""
         node = self.node
         log, name = node.log.child, self.temporary_name
         try:
@@ -282,7 +282,7 @@ class Rewriting:
         return True
 
     async def _finish(self) -> None:
-        """Put the new base, and the increments since, in the place of all files before."""
+        """Replace the old files with the new base and the increments written since."""
         node, aof, disk = self.node, self.node.persistence.aof, self.node.environment.disk
         config = node.config
         async with self._changing:
@@ -317,7 +317,7 @@ class Rewriting:
         node.log.notice("Background AOF rewrite finished successfully")
 
     def _size(self, name: str) -> int:
-        """How many bytes a file has; none, if the disk does not say, which the log tells."""
+        """Return a file's size; on an error, log it and return 0."""
         try:
             return self.node.environment.disk.size(self.path(name)) or 0
         except OSError as failure:
@@ -327,7 +327,7 @@ class Rewriting:
             return 0
 
     def _rename(self, path: str, source: str, target: str, what: str) -> bool:
-        """Give a temporary file its name among the others; tell whether that went."""
+        """Rename a temporary file into the AOF directory; return whether that succeeded."""
         log = self.node.log
         try:
             self.node.environment.disk.rename(path, self.path(target))
@@ -346,7 +346,7 @@ class Rewriting:
         self.failures += 1
 
     def _let_go(self) -> None:
-        """Nothing of the rewrite is left, whatever became of it."""
+        """Release the snapshot and remove the temporary base file."""
         node = self.node
         if self.image is not None:
             self.copied_bytes = self.image.copied_bytes
@@ -355,7 +355,7 @@ class Rewriting:
         remove(node.environment.disk, node.config.absolute(self.temporary_name))
 
     def _try_again(self) -> None:
-        """There is no base yet: begin once more, soon, and from nothing."""
+        """Discard the temporary increment and reschedule a failed initial rewrite."""
         node, aof = self.node, self.node.persistence.aof
         aof.drop_buffer()
         aof.keeps = False
@@ -367,7 +367,7 @@ class Rewriting:
     # -- files -------------------------------------------------------------------------------------
 
     def make_directory(self) -> bool:
-        """See that the directory of the files is there; log if it cannot be."""
+        """Create the AOF directory if needed; log an error and return False on failure."""
         config = self.node.config
         try:
             make_directory(self.node.environment.disk, config.absolute(config.appenddirname))
@@ -380,7 +380,7 @@ class Rewriting:
         return True
 
     def _next_increment(self) -> str:
-        """The name of the file that commands go to from the beginning of a rewrite on."""
+        """Return the name of the increment that receives commands once a rewrite starts."""
         if self.node.persistence.aof.state is State.WAITS_FOR_REWRITE:
             return self.temporary_increment
         return self.manifest.with_increment(self.node.config.appendfilename).increments[-1].name
@@ -393,7 +393,7 @@ class Rewriting:
             return None
 
     async def write_manifest(self, manifest: Manifest) -> bool:
-        """Put a manifest in the place of the present one; log if that does not go."""
+        """Replace the manifest atomically; log an error and return False on failure."""
         node, disk = self.node, self.node.environment.disk
         log = node.log
         name = f"{node.config.appendfilename}.manifest"
@@ -440,7 +440,7 @@ class Rewriting:
         return True
 
     async def remove_history(self) -> None:
-        """Remove what rewrites have made superfluous, unless the configuration keeps it."""
+        """Delete the history files, unless `aof-disable-auto-gc` is set."""
         node = self.node
         if node.config.aof_disable_auto_gc or not self.manifest.history:
             return
@@ -454,7 +454,7 @@ class Rewriting:
     # -- switched on and off -----------------------------------------------------------------------
 
     def switch_on(self) -> bool:
-        """CONFIG SET appendonly yes: tell whether that goes."""
+        """Enable the AOF for CONFIG SET appendonly yes; return whether that succeeded."""
         node, aof = self.node, self.node.persistence.aof
         busy = node.persistence.active
         aof.await_rewrite()
@@ -476,7 +476,7 @@ class Rewriting:
         return True
 
     def switch_off(self) -> None:
-        """CONFIG SET appendonly no: what was written so far gets to the medium first."""
+        """Disable the AOF for CONFIG SET appendonly no, after syncing the written data."""
         node, aof = self.node, self.node.persistence.aof
         self.cancel()
         aof.flush(force=True)

@@ -1,8 +1,8 @@
-"""RDB: saving all data to one file, by itself or when asked.
+"""RDB saving: in the foreground, in the background, and automatically at save points.
 
-A save writes a temporary file and gives it the name of the last one when it is whole and on the
-medium, so that there is a whole file at any time. Follows `rdbSave` and `rdbSaveBackground` in
-`src/rdb.c` of Redis 7.0, and the part of `serverCron` that begins a save when enough has changed.
+A save writes a temporary file and renames it once it is complete and synced, so a complete file
+exists at all times. Follows `rdbSave` and `rdbSaveBackground` in `src/rdb.c` of Redis 7.0, and the
+part of `serverCron` that checks the save points.
 """
 
 from __future__ import annotations
@@ -21,23 +21,23 @@ if TYPE_CHECKING:
     from redislab.server.log import Log
     from redislab.server.node import Node
 
-RETRY_S = 5  # after a save that failed
-KILLED_BY = 10  # SIGUSR1, with which Redis ends its own child
+RETRY_S = 5  # the delay after a failed save
+KILLED_BY = 10  # SIGUSR1, which Redis uses to kill its child
 
 
 class Saving:
-    """The saves of one node.
+    """The RDB saves of one node.
 
     Attributes:
-        image: what is being saved in the background, or None.
-        last_save: when a save was finished last, in seconds since the epoch.
-        last_ok: whether the last one in the background went well.
-        last_try: when one was begun last.
-        last_seconds: how long the last one took; -1 before the first.
-        started: when the present one was begun, in seconds since the epoch.
-        scheduled: one is to begin as soon as nothing else is in the way.
-        saves: how many there were, failed ones among them.
-        copied_bytes: what the last one had to keep aside for changes.
+        image: The snapshot being saved in the background, or None.
+        last_save: The Unix time of the last successful save, in seconds.
+        last_ok: Whether the last background save succeeded.
+        last_try: The Unix time at which the last background save started.
+        last_seconds: The duration of the last background save; -1 before the first.
+        started: The Unix time at which the current save started, in seconds.
+        scheduled: Whether a save should start once no other job is running.
+        saves: The number of saves, including failed ones.
+        copied_bytes: The bytes that the last save copied because values changed.
     """
 
     def __init__(self, node: Node) -> None:
@@ -57,22 +57,22 @@ class Saving:
 
     @property
     def running(self) -> bool:
-        """Whether a save goes on in the background."""
+        """Whether a background save is in progress."""
         return self._task is not None
 
     @property
     def temporary_name(self) -> str:
-        """The name of the file before it is whole."""
+        """The name of the RDB file while it is being written."""
         return f"temp-{self.node.environment.process_id}.rdb"
 
     def begin(self) -> None:
-        """The node starts: nothing has changed so far."""
+        """Set the last save time to the startup time."""
         self.last_save = _now(self.node)
 
     # -- in the background -------------------------------------------------------------------------
 
     def start(self) -> bool:
-        """Begin a save in the background; tell whether it has begun."""
+        """Start a background save; return whether it started."""
         node = self.node
         if node.persistence.active is not None:
             return False
@@ -90,7 +90,7 @@ class Saving:
         node.log.notice(f"Background saving started by pid {node.environment.process_id}")
 
     def cancel(self, *, tell: bool = True) -> None:
-        """End the save that goes on, as if its process had been killed; `tell` the log of it."""
+        """Cancel the running save as if its child process had been killed; log that if `log`."""
         task, self._task = self._task, None
         if task is None:
             return
@@ -98,14 +98,14 @@ class Saving:
         self.killed(tell=tell)
 
     def killed(self, *, tell: bool = True) -> None:
-        """What was saved, for replicas too, has been given up; `tell` the log of it."""
+        """Clean up after a canceled save, including one for replicas; log that if `log`."""
         if tell:
             self.node.log.warning(f"Background saving terminated by signal {KILLED_BY}")
         remove(self.node.environment.disk, self.node.config.absolute(self.temporary_name))
         self._ended()
 
     def abandon(self) -> None:
-        """The node ends: leave everything as it is."""
+        """Cancel the save when the node stops, without cleaning up files."""
         if self._task is not None:
             self._task.cancel()
 
@@ -133,17 +133,17 @@ class Saving:
         self.last_seconds = _now(self.node) - self.started
 
     async def save_for_replicas(self, image: Image, dirty: int) -> str:
-        """Save an image that is made for replicas, in the place of the RDB file.
+        """Save a snapshot made for replicas as the node's RDB file.
 
         Args:
-            image: the data.
-            dirty: how many changes were not saved when it was made.
+            image: The snapshot.
+            dirty: The number of unsaved changes when the snapshot was taken.
 
         Returns:
             The path of the file.
 
         Raises:
-            OSError: that did not go; the log says why.
+            OSError: Saving failed; the reason is logged.
         """
         self._begin(image)
         saved = await self._write(image, gently=True, in_child=True)
@@ -155,10 +155,10 @@ class Saving:
     # -- at once -----------------------------------------------------------------------------------
 
     async def save(self, *, durable: bool = True) -> bool:
-        """Save now; tell whether it went well.
+        """Save in the foreground; return whether that succeeded.
 
         Args:
-            durable: see that the file is on the medium. Without, it never waits.
+            durable: Whether to fsync the file. If False, the save never waits for the disk.
         """
         node = self.node
         dirty = node.engine.dirty
@@ -182,7 +182,7 @@ class Saving:
     async def _write(
         self, image: Image, *, gently: bool, in_child: bool = False, durable: bool = True
     ) -> bool:
-        """Write an image to the file; tell, and log, how it went."""
+        """Write an image to the RDB file, log the result, and return whether it succeeded."""
         async with self._writing:
             log = self.node.log.child if in_child else self.node.log
             return await self._write_file(image, log, gently=gently, durable=durable)
@@ -231,7 +231,7 @@ class Saving:
     # -- when it is time ---------------------------------------------------------------------------
 
     def cron(self) -> None:
-        """Begin a save if a save point is reached, and nothing else is written."""
+        """Start a background save if a save point has been reached."""
         node = self.node
         now = _now(node)
         for seconds, changes in node.config.save:
@@ -245,7 +245,7 @@ class Saving:
                 return
 
     def start_scheduled(self) -> None:
-        """Begin the save that was put off."""
+        """Start a scheduled save."""
         if self.scheduled and self._may_try(_now(self.node)) and self.start():
             self.scheduled = False
 
@@ -254,7 +254,7 @@ class Saving:
 
 
 class _FailedError(Exception):
-    """A file was not written; the message is the error's text."""
+    """Writing a file failed; the message is the `strerror` text."""
 
     def __init__(self, operation: str, failure: OSError) -> None:
         super().__init__(error_text(failure))

@@ -1,7 +1,7 @@
-"""Scripts and functions, and the Lua that they run in.
+"""Lua scripting: scripts, functions, and their interpreter.
 
-`scripts.py` has EVAL and its family, `functions.py` FUNCTION and FCALL, `flags.py` what a script
-declares about itself, and `slow.py` what happens when one runs for too long. `lua.py` is the bridge
-to the interpreter, and `sandbox.lua` the other end of it. The rest are the libraries that Redis
-adds.
+`scripts.py` has EVAL and related commands, `functions.py` has FUNCTION and FCALL, `flags.py` parses
+script flags, and `slow.py` handles long-running scripts. `lua.py` is the Python side of the bridge
+to the interpreter, and `sandbox.lua` the Lua side. The other modules are the libraries that Redis
+adds to Lua.
 """

@@ -1,8 +1,8 @@
-"""What functions for Lua are called with, and the errors for what they are not.
+"""Argument checking for Python functions that are called from Lua.
 
-Follows the `luaL_check...` functions of Lua's own library for C (`deps/lua/src/lauxlib.c` of Redis
-7.0): a string that holds a number is a number, a number is a string, and a wrong argument is named
-by its position.
+Follows the `luaL_check...` functions of Lua's auxiliary library (`deps/lua/src/lauxlib.c` of Redis
+7.0): numeric strings count as numbers, numbers count as strings, and errors identify an argument by
+position.
 """
 
 from __future__ import annotations
@@ -15,10 +15,10 @@ if TYPE_CHECKING:
 
 
 class LibraryError(Exception):
-    """A function of a library was called wrongly.
+    """A library function was called with invalid arguments.
 
     Attributes:
-        text: what is wrong, as bytes.
+        text: The error message as bytes.
     """
 
     def __init__(self, text: str | bytes) -> None:
@@ -27,7 +27,7 @@ class LibraryError(Exception):
 
 
 class Arguments:
-    """What a function was called with, and the errors for what it was not (`luaL_check...`)."""
+    """The arguments of a library call, with type-checked accessors (`luaL_check...`)."""
 
     def __init__(self, lua: Lua, name: str, values: tuple[Any, ...]) -> None:
         self._lua = lua
@@ -35,11 +35,11 @@ class Arguments:
         self.values = values
 
     def wrong(self, position: int, reason: str) -> LibraryError:
-        """The error for the argument at a position, from 1."""
+        """Return the error for the argument at a 1-based position."""
         return LibraryError(f"bad argument #{position} to '{self._name}' ({reason})")
 
     def number(self, position: int, default: float | None = None) -> float:
-        """The number at a position, from 1; a string that holds one will do."""
+        """Return the number at a 1-based position; numeric strings are converted."""
         missing = position > len(self.values)
         value = None if missing else self.values[position - 1]
         if value is None and default is not None:
@@ -51,11 +51,11 @@ class Arguments:
         return found
 
     def integer(self, position: int, default: int | None = None) -> int:
-        """The integer at a position, from 1; a fraction is cut off."""
+        """Return the integer at a 1-based position, truncating any fraction."""
         return to_integer(self.number(position, default))
 
     def string(self, position: int) -> bytes:
-        """The string at a position, from 1; a number will do."""
+        """Return the string at a 1-based position; numbers are converted."""
         missing = position > len(self.values)
         value = None if missing else self.values[position - 1]
         if isinstance(value, bytes):
@@ -67,7 +67,7 @@ class Arguments:
 
 
 def number_text(number: float, digits: int) -> bytes:
-    """A number as C's `%.<digits>g` writes it."""
+    """Format a number like C's `%.<digits>g`."""
     if isinstance(number, int) and abs(number) < 10**digits:
         return b"%d" % number
     if math.isnan(number):
@@ -76,7 +76,7 @@ def number_text(number: float, digits: int) -> bytes:
 
 
 def as_number(value: Any) -> float | None:
-    """A number, or a string that holds one (`lua_tonumber`); None for anything else."""
+    """Convert a number or numeric string like `lua_tonumber`; return None otherwise."""
     if isinstance(value, (int, float)) and not isinstance(value, bool):
         return value
     if isinstance(value, bytes):
@@ -88,7 +88,7 @@ def as_number(value: Any) -> float | None:
 
 
 def to_integer(number: float) -> int:
-    """A number as a 64-bit integer, as the cast in C does it on our machines."""
+    """Convert a number to a 64-bit integer like a C cast; out of range gives the minimum."""
     if math.isnan(number) or not -(2.0**63) <= number < 2.0**63:
         return -(2**63)
     return int(number)

@@ -1,8 +1,8 @@
-"""cjson for scripts (`deps/lua/src/lua_cjson.c` of Redis 7.0): tables to JSON and back.
+"""The cjson library for scripts (`deps/lua/src/lua_cjson.c` of Redis 7.0).
 
-A table whose keys are integers from 1 is an array, any other table an object; an empty one is an
-object. Text is taken as bytes: what is not ASCII passes through unchanged. Nesting is followed with
-a list, not with calls, for it may be a thousand deep.
+A table whose keys are positive integers is an array; any other table, including an empty one, is an
+object. Text is treated as bytes, so non-ASCII passes through unchanged. Nesting uses an explicit
+stack instead of recursion, because it can be a thousand levels deep.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ _TO_ESCAPE = re.compile(rb'[\x00-\x1f"/\\\x7f]')
 
 
 class _Null:
-    """`cjson.null`: equal to itself and to nothing else."""
+    """`cjson.null`: a value that equals only itself."""
 
     def __str__(self) -> str:
         return "userdata: (nil)"
@@ -42,7 +42,7 @@ class _Null:
 
 @dataclass(slots=True)
 class _Settings:
-    """What `cjson.encode_...` and `cjson.decode_...` set, with Redis's defaults."""
+    """The options set by `cjson.encode_...` and `cjson.decode_...`, with Redis's defaults."""
 
     sparse_convert: bool = False
     sparse_ratio: int = 2
@@ -51,12 +51,12 @@ class _Settings:
     decode_depth: int = 1000
     precision: int = 14
     keep_buffer: bool = True
-    encode_invalid: int = 0  # 0: refuse, 1: as they are, 2: as null
+    encode_invalid: int = 0  # NaN and Inf: 0 rejects them, 1 writes them as is, 2 writes null
     decode_invalid: bool = True
 
 
 def library(lua: Lua) -> dict[bytes, Any]:
-    """A new cjson with settings of its own."""
+    """Create a cjson library instance with its own settings."""
     settings = _Settings()
     null = _Null()
 
@@ -125,7 +125,7 @@ def library(lua: Lua) -> dict[bytes, Any]:
 
 
 class _Options:
-    """The arguments of a function that sets something; those left out change nothing."""
+    """The arguments of a cjson setter; omitted arguments keep the current value."""
 
     def __init__(self, given: Arguments) -> None:
         self.given = given
@@ -135,7 +135,7 @@ class _Options:
         return values[position - 1] if position <= len(values) else None
 
     def bounded(self, position: int, current: int, least: int, most: int) -> int:
-        """An integer within bounds."""
+        """Return an integer option, checked against its bounds."""
         if self._value(position) is None:
             return current
         number = self.given.integer(position)
@@ -144,7 +144,7 @@ class _Options:
         return number
 
     def choice(self, position: int, current: int, options: tuple[bytes, ...] = (b"null",)) -> int:
-        """False or "off" is 0, true or "on" is 1, other words follow."""
+        """Return an option's index: 0 for false or "off", 1 for true or "on", then `options`."""
         value = self._value(position)
         if value is None:
             return current
@@ -157,7 +157,7 @@ class _Options:
         return words.index(word)
 
     def switch(self, position: int, current: bool) -> bool:
-        """False, true, "off" or "on"."""
+        """Return a boolean option, given as false, true, "off" or "on"."""
         return bool(self.choice(position, int(current), ()))
 
 
@@ -166,7 +166,7 @@ class _Options:
 
 def _encode(lua: Lua, settings: _Settings, null: _Null, value: Any) -> list[bytes]:
     out: list[bytes] = []
-    # The tables that the value at hand is in: what is left of each, and what closes it.
+    # The enclosing tables: the remaining items and the closing bracket of each.
     open_tables: list[tuple[Iterator[tuple[bytes, Any]], bytes]] = []
     pending: list[Any] = [value]
     while True:
@@ -197,7 +197,7 @@ def _encode(lua: Lua, settings: _Settings, null: _Null, value: Any) -> list[byte
 def _opened(
     lua: Lua, settings: _Settings, table: Any
 ) -> tuple[bytes, Iterator[tuple[bytes, Any]], bytes]:
-    """How a table begins, its items with what stands before each, and how it ends."""
+    """Return a table's opening bracket, its (prefix, value) items, and its closing bracket."""
     pairs = list(table.items())
     length = _array_length(settings, pairs)
     if length > 0:
@@ -224,7 +224,7 @@ def _fields(
 
 
 def _array_length(settings: _Settings, pairs: list[tuple[Any, Any]]) -> int:
-    """The highest index of a table whose keys are integers from 1, else -1."""
+    """Return the highest index of a table that encodes as an array, otherwise -1."""
     highest = 0
     for key, _ in pairs:
         if not isinstance(key, int) or isinstance(key, bool) or key < 1:
@@ -278,7 +278,7 @@ _PUNCTUATION = {
 _SPACE = re.compile(rb"[ \t\n\r]*")
 _PLAIN = re.compile(rb'[^"\\\x00]*')
 _NUMBER = re.compile(rb"[-+]?(?:\d+\.?\d*|\.\d+)(?:[eE][-+]?\d+)?")
-# What C's strtod takes and JSON does not.
+# Numbers that C's strtod accepts but JSON does not.
 _STRANGE = re.compile(rb"[-+]?(?:(0x[0-9a-f]+)|inf(?:inity)?|nan)", re.IGNORECASE)
 _INVALID = re.compile(rb"\+|-?(?:0[x0-9]|inf|nan)", re.IGNORECASE)
 _SIMPLE = {34: b'"', 92: b"\\", 47: b"/", 98: b"\b", 102: b"\f", 110: b"\n", 114: b"\r", 116: b"\t"}
@@ -294,7 +294,7 @@ class _Token:
 
 @dataclass(slots=True)
 class _Open:
-    """An array or object that is being read: its items so far, and the key of the next one."""
+    """An array or object being parsed: its items so far and the key of the next one."""
 
     is_array: bool
     items: dict[Any, Any]
@@ -302,7 +302,7 @@ class _Open:
 
 
 class _Decoder:
-    """One text."""
+    """The decoder for one JSON document."""
 
     def __init__(self, lua: Lua, settings: _Settings, null: _Null, data: bytes) -> None:
         if len(data) >= 2 and not (data[0] and data[1]):
@@ -330,7 +330,7 @@ class _Decoder:
                 value = token.value
             else:
                 raise self._unexpected("value", token)
-            # A value is complete, and perhaps the last one of what it stands in.
+            # A value is complete, and may be the last one in its container.
             while open_values:
                 inside = open_values[-1]
                 inside.items[inside.key] = value
@@ -360,7 +360,7 @@ class _Decoder:
         return self._lua.table(inside.items)
 
     def _read_key(self, inside: _Open, token: _Token) -> _Token:
-        """Take the key of an object's next value; return the token that the value begins with."""
+        """Read an object key and its colon; return the first token of the value."""
         if token.kind != "T_STRING":
             raise self._unexpected("object key string", token)
         inside.key = token.value
@@ -451,7 +451,7 @@ class _Decoder:
 
 
 def _unicode_escape(data: bytes, at: int) -> tuple[bytes, int] | None:
-    r"""The text of `\uXXXX`, of two of them for a surrogate pair, and where it ends."""
+    r"""Decode a `\uXXXX` escape or surrogate pair; return its UTF-8 bytes and end offset."""
     first = _HEX4.match(data, at + 2)
     if first is None:
         return None

@@ -1,7 +1,7 @@
-"""cmsgpack for scripts (`deps/lua/src/lua_cmsgpack.c` of Redis 7.0): MessagePack.
+"""The cmsgpack (MessagePack) library for scripts (`deps/lua/src/lua_cmsgpack.c` of Redis 7.0).
 
-Values are packed in their shortest form. A table whose keys are exactly 1 to n is an array, any
-other a map; deeper than 16 tables a table is packed as nil.
+Values are packed in their shortest form. A table whose keys are exactly 1 to n is an array; any
+other table is a map. Tables nested more than 16 deep are packed as nil.
 """
 
 from __future__ import annotations
@@ -22,7 +22,7 @@ _NUMBERS = {
     0xD0: ">b", 0xD1: ">h", 0xD2: ">i", 0xD3: ">q",
 }  # fmt: skip
 _CONSTANTS = {0xC0: None, 0xC2: False, 0xC3: True}
-# First byte: what follows, and how many bytes tell how much of it.
+# Type byte -> (value type, size of the length field in bytes).
 _LENGTHS = {
     0xD9: ("text", 1), 0xDA: ("text", 2), 0xDB: ("text", 4),
     0xDC: ("list", 2), 0xDD: ("list", 4), 0xDE: ("map", 2), 0xDF: ("map", 4),
@@ -35,7 +35,7 @@ _INTEGERS = (
 
 
 def library(lua: Lua) -> dict[bytes, Any]:
-    """The functions of cmsgpack."""
+    """Create the cmsgpack library."""
 
     def named(name: str, run: Callable[[Arguments], Any]) -> Callable[..., Any]:
         return lambda *values: run(Arguments(lua, name, values))
@@ -130,7 +130,7 @@ def _unpack_all(lua: Lua, data: bytes) -> Any:
 
 
 def _unpack_some(lua: Lua, limit: int, offset: int, data: bytes) -> Any:
-    """At most so many values from an offset: where the next begins (-1 for nowhere), and they."""
+    """Unpack up to `limit` values; return the next offset (-1 at the end) and the values."""
     if limit < 0 or offset < 0:
         raise LibraryError(
             f"Invalid request to unpack with offset of {offset} and limit of {len(data)}."
@@ -172,7 +172,7 @@ def _unpack(lua: Lua, data: bytes, at: int) -> tuple[Any, int]:
 
 
 def _length(kind: int, data: bytes, at: int) -> tuple[str, int, int]:
-    """(family, number of items or bytes, where they begin) of a text, a list or a map."""
+    """Return (type, item or byte count, payload offset) for a string, array or map."""
     if kind in _LENGTHS:
         family, size = _LENGTHS[kind]
         packed, at = _take(data, at, size)

@@ -1,8 +1,8 @@
-"""struct for scripts (`deps/lua/src/lua_struct.c` of Redis 7.0): values packed into bytes.
+"""The struct library for scripts (`deps/lua/src/lua_struct.c` of Redis 7.0): binary packing.
 
-A format is read letter by letter: `b h i l` and their unsigned forms are integers, `f d` floating
-point, `s` a string that ends with a zero byte, `cn` a string of n bytes, `x` a byte to skip; `<`
-and `>` set the byte order, `!n` the alignment.
+Format letters: `b h i l` and their unsigned forms are integers, `f d` are floats, `s` is a
+NUL-terminated string, `cn` is a string of n bytes, and `x` is a padding byte. `<` and `>` set the
+byte order, and `!n` the alignment.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _INT_MAX = 2**31 - 1
 
 @dataclass(slots=True)
 class _Field:
-    """One value of a format; `size` is 0 for `s`, and for a `c0` whose length comes by itself."""
+    """One field of a format; `size` is 0 for the variable-length `s` and `c0`."""
 
     letter: str
     size: int
@@ -35,13 +35,13 @@ class _Field:
 
 
 def library(lua: Lua) -> dict[bytes, Any]:
-    """The functions of struct."""
+    """Create the struct library."""
 
     def named(name: str, run: Callable[[Arguments], Any]) -> Callable[..., Any]:
         return lambda *values: run(Arguments(lua, name, values))
 
     return {
-        # What comes after the last value of `pack` is nil, not missing.
+        # The argument after the last value of `pack` is nil rather than missing.
         b"pack": lambda *values: _pack(Arguments(lua, "pack", (*values, None) if values else ())),
         b"unpack": named("unpack", _unpack),
         b"size": named("size", _size),
@@ -49,11 +49,11 @@ def library(lua: Lua) -> dict[bytes, Any]:
 
 
 class _Format:
-    """A format as it is read; `position` is where the next value stands."""
+    """A format string parser; `position` is the byte offset of the next value."""
 
     def __init__(self, given: Arguments, *, lenient: bool = False) -> None:
         self._given = given
-        self._lenient = lenient  # about letters that mean nothing
+        self._lenient = lenient  # whether to ignore unknown letters
         # A format is a C string: it ends at a zero byte.
         self._text = given.string(1).partition(b"\0")[0].decode("latin-1")
         self._at = 0
@@ -135,7 +135,7 @@ def _packed(given: Arguments, field: _Field, at: int) -> bytes:
     if field.letter in "fd":
         return struct.pack(_mark(field) + field.letter, given.number(at))
     number = given.number(at)
-    # From zero on a number is cast as an unsigned one, as in C on our machines.
+    # Non-negative numbers are cast as unsigned, as in C.
     unsigned = 0 <= number < 2.0**64
     value = (int(number) if unsigned else to_integer(number)) % 2**64
     return (value % (1 << 8 * field.size)).to_bytes(field.size, field.order)

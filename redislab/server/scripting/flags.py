@@ -1,8 +1,8 @@
-"""What a script or function says of itself, its flags, and what they make of EVAL and FCALL.
+"""Script and function flags, and their effect on the command flags of EVAL and FCALL.
 
-A script says it in its first line, `#!lua flags=no-writes`, a function where it is registered
-(`src/script.c` and `evalExtractShebangFlags` in `src/eval.c` of Redis 7.0). A script without such a
-line has declared nothing (None here), and its commands are looked at one by one.
+A script declares flags in its shebang, `#!lua flags=no-writes`, and a function when it is
+registered (`src/script.c` and `evalExtractShebangFlags` in `src/eval.c` of Redis 7.0). A script
+without a shebang has no declared flags (None), and its commands are checked one by one.
 """
 
 from __future__ import annotations
@@ -17,10 +17,10 @@ _BY_DECLARATION = frozenset({"stale", "denyoom", "write", "may_replicate"})
 
 
 def read_shebang(body: bytes) -> tuple[Flags, bytes]:
-    """The flags in a script's first line, and the script without it; lines keep their numbers.
+    """Return a script's flags and its body without the shebang, preserving line numbers.
 
     Raises:
-        CommandError: the line asks for what there is not.
+        CommandError: The shebang is invalid or has an unknown engine, option or flag.
     """
     if not body.startswith(b"#!"):
         return None, body
@@ -45,7 +45,7 @@ def read_shebang(body: bytes) -> tuple[Flags, bytes]:
 
 
 def command_flags(flags: frozenset[str], declared: frozenset[str]) -> frozenset[str]:
-    """The flags of EVAL or FCALL, when what they run has declared something."""
+    """Return the command flags of EVAL or FCALL for a script with declared flags."""
     result = set(flags - _BY_DECLARATION)
     if not declared & {"allow-oom", "no-writes"}:
         result.add("denyoom")
@@ -57,10 +57,10 @@ def command_flags(flags: frozenset[str], declared: frozenset[str]) -> frozenset[
 
 
 def keys_and_arguments(args: list[bytes], count: int) -> tuple[list[bytes], list[bytes]]:
-    """The keys and the arguments of EVAL or FCALL.
+    """Split the arguments of EVAL or FCALL into keys and other arguments.
 
     Raises:
-        CommandError: there are not so many keys.
+        CommandError: The key count is negative or too large.
     """
     if count > len(args) - 3:
         raise CommandError("ERR Number of keys can't be greater than number of args")

@@ -1,8 +1,8 @@
-"""Libraries of functions: FUNCTION and FCALL (`src/functions.c`, `src/function_lua.c`, Redis 7.0).
+"""Redis Functions: FUNCTION and FCALL (`src/functions.c` and `src/function_lua.c` of Redis 7.0).
 
-A library is a piece of Lua that begins with `#!lua name=...` and registers functions when it is
-loaded. It belongs to the data: FLUSHALL leaves it, a snapshot and the replicas have it. What is
-to be kept of the libraries is their source, in order (`Libraries.sources`, `Libraries.join`).
+A library is Lua code that starts with `#!lua name=...` and registers functions when it is loaded.
+Libraries are part of the dataset: they are persisted and replicated, but survive FLUSHALL. They are
+stored as their sources, in load order (`Libraries.sources`, `Libraries.restore`).
 """
 
 from __future__ import annotations
@@ -40,7 +40,7 @@ _API = "redis.register_function"
 
 @dataclass(frozen=True, slots=True)
 class Function:
-    """One function: its name, the function in Lua, what it says of itself."""
+    """A registered function with its Lua callback, description and flags."""
 
     name: bytes
     callback: Any
@@ -50,7 +50,7 @@ class Function:
 
 @dataclass(slots=True)
 class Library:
-    """One library: its name, its whole source, its functions by name."""
+    """A function library with its full source and its functions by name."""
 
     name: bytes
     source: bytes
@@ -58,11 +58,11 @@ class Library:
 
 
 class Libraries:
-    """The libraries of one node.
+    """The function libraries of one node.
 
     Attributes:
-        libraries: by name, in the order in which they were loaded.
-        functions: of all libraries, by their names in lower case.
+        libraries: The libraries by name, in load order.
+        functions: The functions of all libraries, by lowercase name.
     """
 
     def __init__(self, scripts: Scripts) -> None:
@@ -74,20 +74,20 @@ class Libraries:
     # -- loading and keeping -------------------------------------------------------------------
 
     def sources(self) -> list[bytes]:
-        """The source of every library, as `join` takes them."""
+        """Return the source of every library, in the form that `restore` takes."""
         return [library.source for library in self.libraries.values()]
 
     def join(self, sources: Iterable[bytes], *, policy: str, limited: bool = True) -> None:
-        """Add libraries, all or none.
+        """Add several libraries atomically.
 
         Args:
-            sources: the libraries' sources.
-            policy: "append" refuses a library that is there already, "replace" replaces it,
-                "flush" deletes what is there first.
-            limited: whether the time a library takes to load is limited.
+            sources: The library sources.
+            policy: "append" rejects an existing library, "replace" replaces it, and "flush" deletes
+                all existing libraries first.
+            limited: Whether the load timeout applies.
 
         Raises:
-            CommandError: why they cannot be added.
+            CommandError: A library cannot be added.
         """
         added: dict[bytes, Library] = {}
         for source in sources:
@@ -104,10 +104,10 @@ class Libraries:
         self._index()
 
     def load(self, source: bytes, *, replace: bool, limited: bool = True) -> bytes:
-        """Load a library; return its name.
+        """Load a library and return its name.
 
         Raises:
-            CommandError: why it cannot be loaded; what was there before is still there.
+            CommandError: The library cannot be loaded; existing libraries are unchanged.
         """
         library = self._compile(source, limited=limited, known=None if replace else self.libraries)
         kept = {name: each for name, each in self.libraries.items() if name != library.name}
@@ -117,7 +117,7 @@ class Libraries:
         return library.name
 
     def delete(self, name: bytes) -> bool:
-        """Delete a library; tell whether it was there."""
+        """Delete a library; return whether it existed."""
         gone = self.libraries.pop(name, None)
         self._index()
         return gone is not None
@@ -137,10 +137,10 @@ class Libraries:
     def _compile(
         self, source: bytes, *, limited: bool, known: dict[bytes, Library] | None = None
     ) -> Library:
-        """A library with the functions that its source registers.
+        """Compile and run a library's source, and return the library with its functions.
 
         Raises:
-            CommandError: the source is no library, or its name is among the known ones.
+            CommandError: The source is invalid, or the library name is in `known`.
         """
         name, engine, code = _read_metadata(source)
         if not _is_name(name):
@@ -173,10 +173,10 @@ class Libraries:
     # -- redis.register_function ---------------------------------------------------------------
 
     def register(self, arguments: tuple[Any, ...], kind_of: Callable[[Any], str]) -> None:
-        """A library registers a function, by its name and itself or by a table of both and more.
+        """Handle `redis.register_function`, called with a name and callback or with a table.
 
         Raises:
-            CommandError: what is wrong with the arguments.
+            CommandError: The arguments are invalid.
         """
         library = self._loading
         if library is None:
@@ -200,7 +200,7 @@ class Libraries:
 
 
 def _named(table: Any, kind_of: Callable[[Any], str]) -> Function:
-    """A function from the table of its named arguments."""
+    """Build a function from a table of named arguments."""
     if kind_of(table) != "table":
         raise CommandError(
             f"ERR calling {_API} with a single argument is only applicable to Lua table "
@@ -252,7 +252,7 @@ def _read_flags(table: Any) -> frozenset[str]:
 
 
 def _string(value: Any) -> bytes | None:
-    """A string, or a number as one, as `lua_isstring` sees it; None for anything else."""
+    """Convert a string or number to bytes, like `lua_isstring`; return None otherwise."""
     if isinstance(value, bytes):
         return value
     if isinstance(value, (int, float)) and not isinstance(value, bool):
@@ -279,7 +279,7 @@ def _check_collisions(library: Library, others: dict[bytes, Library]) -> None:
 
 
 def _read_metadata(source: bytes) -> tuple[bytes, bytes, bytes]:
-    """Name, engine and code of a library."""
+    """Parse a library's shebang and return its name, engine and code."""
     if not source.startswith(b"#!"):
         raise CommandError("ERR Missing library metadata")
     line, newline, rest = source.partition(b"\n")
@@ -309,7 +309,7 @@ def _text(word: bytes) -> str:
 def fcall(c: Client, args: list[bytes]) -> Reply:
     """FCALL function numkeys key ... arg ..."""
     scripts = c.node.scripts
-    if c.node.monitors:  # to be seen before what the function calls
+    if c.node.monitors:  # show the call before the commands that the function runs
         feed(c.node, c, args)
     function = scripts.libraries.functions.get(args[1].lower())
     if function is None:
@@ -328,7 +328,7 @@ def fcall(c: Client, args: list[bytes]) -> Reply:
 
 @command("function|load")
 def function_load(c: Client, args: list[bytes]) -> Reply:
-    """FUNCTION LOAD [REPLACE] code: the library's name."""
+    """FUNCTION LOAD [REPLACE] code: return the library's name."""
     for word in args[2:-1]:
         if word.lower() != b"replace":
             raise CommandError(f"ERR Unknown option given: {shown_last(word)}")
@@ -367,7 +367,7 @@ def function_dump(c: Client, args: list[bytes]) -> Reply:
 
 @command("function|restore")
 def function_restore(c: Client, args: list[bytes]) -> Reply:
-    """FUNCTION RESTORE payload [FLUSH|APPEND|REPLACE]: add its libraries, all or none."""
+    """FUNCTION RESTORE payload [FLUSH|APPEND|REPLACE]: add the libraries atomically."""
     if len(args) > 4:
         raise unknown_form(args)
     policy = _text(args[3]).lower() if len(args) == 4 else "append"
@@ -433,7 +433,7 @@ def _describe(library: Library, resp: int, *, with_code: bool) -> bytes:
 
 @command("function|stats")
 def function_stats(c: Client, args: list[bytes]) -> Reply:
-    """FUNCTION STATS: which function runs, and how many there are."""
+    """FUNCTION STATS: the running function, and library and function counts."""
     scripts = c.node.scripts
     running = scripts.running
     shown = NULL[c.resp]
@@ -462,7 +462,7 @@ def function_stats(c: Client, args: list[bytes]) -> Reply:
 
 @command("function|kill")
 def function_kill(c: Client, args: list[bytes]) -> Reply:
-    """FUNCTION KILL: end the function that runs, unless it has written."""
+    """FUNCTION KILL: kill the running function, unless it has written."""
     return c.node.scripts.slow.kill(is_eval=False)
 
 

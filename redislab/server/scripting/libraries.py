@@ -1,6 +1,6 @@
-"""The libraries that Redis adds to Lua (`deps/lua/src` of Redis 7.0), each by a file of its own.
+"""The libraries that Redis adds to Lua (`deps/lua/src` of Redis 7.0).
 
-`bit` stands here: 32-bit arithmetic with signed results.
+`bit`, 32-bit operations with signed results, is implemented here; the others have their own files.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ Library = dict[bytes, Any]
 
 
 def libraries(lua: Lua) -> dict[bytes, Library]:
-    """The libraries by name: functions, and the values beside them."""
+    """Create all libraries by name, each a mapping of functions and constants."""
     return {
         b"cjson": cjson.library(lua),
         b"bit": _bit_library(lua),
@@ -66,7 +66,7 @@ def _signed(number: int) -> int:
 
 
 def _bits(a: Arguments, position: int) -> int:
-    """The low 32 bits of a number, rounded to the nearest integer, halves to the even one."""
+    """Return the low 32 bits of a number argument, rounded half to even."""
     number = a.number(position)
     return 0 if not math.isfinite(number) else round(number) % 2**32
 

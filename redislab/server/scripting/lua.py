@@ -1,14 +1,13 @@
-"""The Lua that scripts and functions run in (`src/script_lua.c` of Redis 7.0).
+"""The bridge between Python and the Lua interpreter (`src/script_lua.c` of Redis 7.0).
 
-lupa brings the interpreter, Lua 5.1 as in Redis, and is optional. `sandbox.lua` makes a sandbox of
-it; this module is the bridge: what scripts call in Python, and what Python calls in Lua. Only
-bytes, numbers and Lua's own values cross it. Replies cross as the bytes of the protocol and are
-taken apart and put together on the other side.
+The optional package lupa provides Lua 5.1, as in Redis, and `sandbox.lua` sandboxes it. This module
+has the Python functions that scripts call and the wrappers that call into Lua. Only bytes, numbers
+and Lua values cross the bridge. Replies cross as RESP bytes and are decoded and encoded on the Lua
+side.
 
-Errors cross from Lua to the client as text with the source and line of the script, which is what
-makes the replies name the line. Errors of the functions here are of the two kinds of Redis: a text
-that begins with the place of the call (`luaL_error`), or a table with the text in `err`
-(`luaPushError`).
+Errors reach the client as text with the script's source name and line. As in Redis, functions raise
+two kinds of error: a string prefixed with the call location (`luaL_error`), or a table with the
+message in `err` (`luaPushError`).
 """
 
 from __future__ import annotations
@@ -26,60 +25,60 @@ from redislab.server.scripting.libraries import libraries
 from redislab.wire.resp import double
 
 INSTRUCTIONS_PER_TICK = 100_000
-# How deep a value that a script returns may be: what fits on the stack of Redis's interpreter.
+# The maximum nesting of a script's return value, set by the Lua stack size in Redis.
 _DEPTH_MAX = 7995
 _UNPACKED_MAX = 8000  # LUAI_MAXCSTACK
-# More values for a command come as one: lupa takes somewhat fewer arguments than LUAI_MAXCSTACK.
+# Longer argument lists are passed as one table: lupa's limit is a bit below LUAI_MAXCSTACK.
 _ARGUMENTS_MAX = 7000
 _RAND_MAX = 2**31 - 1
 _GARBAGE_KB = 32
 
 
 class Host(Protocol):
-    """What the interpreter needs from the server around it."""
+    """The server services that the interpreter needs."""
 
     def call(self, argv: list[bytes]) -> bytes:
-        """Run a command; return its encoded reply. Raises CommandError when it may not run."""
+        """Run a command and return its encoded reply; raise CommandError if it is rejected."""
 
     def may_call(self, argv: list[bytes]) -> bool:
-        """Whether the caller's user may run a command. Raises CommandError for an unknown one."""
+        """Return whether the caller's user may run a command; raise CommandError if unknown."""
 
     def write_log(self, level: int, text: bytes) -> None:
         """Write a line to the log, at a level from 0 to 3."""
 
     def set_replication(self, targets: int) -> None:
-        """Send what is written from here on to these targets: 1 the file, 2 the replicas."""
+        """Set the propagation targets for later writes: 1 for the AOF, 2 for replicas."""
 
     def set_protocol(self, resp: int) -> None:
-        """Let commands answer in this version of the protocol."""
+        """Set the RESP version of replies to the script's commands."""
 
     def protocol(self) -> int:
-        """The version of the protocol that commands answer in."""
+        """Return the RESP version of replies to the script's commands."""
 
     def count_error(self, message: str, *, counted: bool) -> None:
-        """An error is in the reply; tell whether it was counted when it arose."""
+        """Record an error in the script's reply; `counted` if the error stats already have it."""
 
     def tick(self) -> str | None:
-        """Some time has passed; the text of an error if the script is to end."""
+        """Account for elapsed run time; return an error message if the script must stop."""
 
     def is_running(self) -> bool:
-        """Whether a script runs, not the load of a library."""
+        """Return whether a script is running, as opposed to a library being loaded."""
 
     def register(self, arguments: tuple[Any, ...], kind_of: Callable[[Any], str]) -> None:
-        """A library registers a function. Raises CommandError."""
+        """Register a library's function; raise CommandError if the arguments are invalid."""
 
 
 class UncountedError(CommandError):
-    """The error of a call in a script that no command has counted."""
+    """An error from a call in a script that is not yet counted in the error statistics."""
 
 
 class ScriptError(Exception):
-    """A script that raised.
+    """An error raised by a script.
 
     Attributes:
-        message: the error with its code.
-        place: where it arose, as `@user_script:1`, if that is known.
-        counted: whether it was counted already, as that of a command that failed.
+        message: The error message, including its error code.
+        location: The source location, such as `@user_script:1`, if known.
+        counted: Whether it was already counted as a failed command's error.
     """
 
     def __init__(self, message: bytes, place: bytes | None = None, *, counted: bool) -> None:
@@ -90,12 +89,12 @@ class ScriptError(Exception):
 
 
 class _RaisedError(Exception):
-    """Crosses from a function of ours into Lua.
+    """An error that a Python function raises into Lua.
 
     Attributes:
-        text: of the error.
-        is_text: whether the error is that text, not a table with it.
-        counted: see ScriptError.
+        text: The error message.
+        is_text: Whether Lua sees a plain string instead of an error table.
+        counted: See `ScriptError`.
     """
 
     def __init__(self, text: bytes, *, is_text: bool = False, counted: bool = False) -> None:
@@ -106,12 +105,12 @@ class _RaisedError(Exception):
 
 
 class Lua:
-    """One interpreter.
+    """A sandboxed Lua interpreter.
 
     Args:
-        host: the server around it.
-        is_eval: for scripts; otherwise for libraries of functions.
-        deprecated: whether scripts get setfenv, getfenv and newproxy (`lua-enable-deprecated-api`).
+        host: The server that runs it.
+        is_eval: True for EVAL scripts, False for function libraries.
+        deprecated: Whether scripts get setfenv, getfenv and newproxy (`lua-enable-deprecated-api`).
 
     Raises:
         ImportError: lupa is not installed.
@@ -122,7 +121,7 @@ class Lua:
 
         self._lua_type = lua_type
         self._host = host
-        self._seed = 0x1234ABCD330E  # of redisLrand48, before anybody has seeded it
+        self._seed = 0x1234ABCD330E  # the initial seed of redisLrand48
         self._runtime = LuaRuntime(
             encoding=None,
             unpack_returned_tuples=True,
@@ -161,18 +160,18 @@ class Lua:
 
     @property
     def memory(self) -> int:
-        """Bytes that the interpreter has in use beyond those of the sandbox."""
+        """The interpreter's memory usage in bytes, excluding the sandbox."""
         if self._garbage(b"count") - self._empty > _GARBAGE_KB:
-            self._garbage()  # the interpreter lets it grow to the size of the sandbox
+            self._garbage()  # Lua lets garbage grow to the size of the sandbox
         return max(int((self._garbage(b"count") - self._empty) * 1024), 0)
 
     # -- what Python calls ---------------------------------------------------------------------
 
     def compile(self, source: bytes) -> Any:
-        """A chunk that `run` or `load` takes.
+        """Compile source code into a chunk for `run` or `load`.
 
         Raises:
-            ScriptError: the source is no Lua.
+            ScriptError: The source is not valid Lua.
         """
         compiled = self._compile(source)
         if isinstance(compiled, tuple):
@@ -182,10 +181,10 @@ class Lua:
     def run(
         self, chunk: Any, keys: Sequence[bytes], arguments: Sequence[bytes], resp: int
     ) -> bytes:
-        """Run a chunk; return its encoded reply for a client of this protocol.
+        """Run a chunk and return its reply, encoded for RESP version `resp`.
 
         Raises:
-            ScriptError: the script raised an error.
+            ScriptError: The script raised an error.
         """
         return _finished(self._run(chunk, self.list(keys), self.list(arguments), resp))
 
@@ -196,10 +195,10 @@ class Lua:
         return _finished(self._call_function(function, self.list(keys), self.list(arguments), resp))
 
     def load(self, chunk: Any) -> None:
-        """Run the code of a library, so that it registers its functions.
+        """Run a library's code, so that it registers its functions.
 
         Raises:
-            ScriptError: it raised an error.
+            ScriptError: The code raised an error.
         """
         problem = self._load(chunk)
         if problem is not None:
@@ -233,7 +232,7 @@ class Lua:
         )
 
     def _guarded(self, function: Callable[..., Any]) -> Callable[..., Any]:
-        """A function whose errors Lua gets in Redis's forms."""
+        """Wrap a function so that its errors reach Lua in Redis's formats."""
 
         def call(*arguments: Any) -> Any:
             try:
@@ -365,18 +364,18 @@ class Lua:
     # -- values ----------------------------------------------------------------------------------
 
     def table(self, fields: dict[bytes, Any]) -> Any:
-        """A table with these fields."""
+        """Create a Lua table with these fields."""
         table = self._runtime.table()
         for name, value in fields.items():
             table[name] = value
         return table
 
     def list(self, items: Iterable[Any]) -> Any:
-        """A table with these items, from 1."""
+        """Create a Lua array with these items, indexed from 1."""
         return self._runtime.table(*items)
 
     def kind_of(self, value: Any) -> str:
-        """The type of a value from a script, as Lua names it."""
+        """Return the Lua type name of a value."""
         if value is None:
             return "nil"
         if isinstance(value, bool):
@@ -389,7 +388,7 @@ class Lua:
 
     @staticmethod
     def text(value: Any) -> bytes:
-        """A string or number as text; nothing for other values."""
+        """Convert a string or number to bytes; other values give an empty string."""
         if isinstance(value, bytes):
             return value
         if isinstance(value, (int, float)) and not isinstance(value, bool):
@@ -398,12 +397,12 @@ class Lua:
 
 
 def _no_attributes(target: object, name: object, setting: bool) -> object:
-    """Nothing of an object in Python is to be had from Lua."""
+    """Deny all access from Lua to attributes of Python objects."""
     raise AttributeError(str(name))
 
 
 def _problem(raised: BaseException) -> tuple[bool, bytes, bool]:
-    """An error that a function of ours raised: whether it is a text, the text, `counted`."""
+    """Return (is_text, text, counted) for an exception raised by a Python callback."""
     if isinstance(raised, _RaisedError):
         return raised.is_text, raised.text, raised.counted
     return True, f"internal error: {type(raised).__name__}".encode(), False

@@ -1,9 +1,9 @@
-"""Scripts: EVAL, EVALSHA and SCRIPT, and what runs scripts and functions.
+"""EVAL, EVALSHA and SCRIPT, and the runtime shared by scripts and functions.
 
-Follows `src/eval.c` and `src/script.c` of Redis 7.0. A script runs to its end before any other
-command, here as in Redis; one that takes longer than `busy-reply-threshold` is the business of
-`slow.py`. Functions are in `functions.py`. Scripts need the package lupa; where that is not
-installed the commands answer an error that says so.
+Follows `src/eval.c` and `src/script.c` of Redis 7.0. As in Redis, a script runs to completion
+before any other command; `slow.py` handles scripts that exceed `busy-reply-threshold`. Functions
+are in `functions.py`. Scripts need the package lupa; without it, the commands return an error that
+says so.
 """
 
 from __future__ import annotations
@@ -47,13 +47,13 @@ _DENIED = {
     users.DENIED_KEY: "can't access at least one of the keys mentioned in the command arguments",
     users.DENIED_CHANNEL: "can't publish to the channel mentioned in the command",
 }
-# What an interpreter of Redis takes before it has run anything.
+# The memory usage of a fresh Lua interpreter in Redis.
 _EMPTY_MACHINE_BYTES = 32_768
 
 
 @dataclass(frozen=True, slots=True)
 class Script:
-    """A script that was compiled: its digest, the chunk, and what its first line declares."""
+    """A compiled script: its SHA-1, its Lua chunk and the flags from its shebang."""
 
     sha: bytes
     chunk: Any
@@ -62,18 +62,18 @@ class Script:
 
 @dataclass(slots=True)
 class Running:
-    """What runs now.
+    """The context of the running script or function.
 
     Attributes:
-        caller: the client it runs for.
-        request: what that client has sent.
-        name: the digest of the script, or the function's name.
-        is_eval: whether it is a script, not a function.
-        lua: the interpreter.
-        read_only, allows_oom: what it may do.
-        out_of_memory: whether memory was short when it began.
-        wrote, has_read: whether it has called a command that does.
-        may_cross_slots: its keys may lie in several slots of a cluster.
+        caller: The client that invoked it.
+        request: The caller's request.
+        name: The script's SHA-1, or the function's name.
+        is_eval: True for a script, False for a function.
+        lua: The interpreter.
+        read_only, allows_oom: Whether writes are forbidden, and allowed when out of memory.
+        out_of_memory: Whether the node was out of memory at the start.
+        wrote, has_read: Whether it has called a write command, and a read command.
+        may_cross_slots: Whether its keys may be in different cluster slots.
     """
 
     caller: Client
@@ -90,14 +90,14 @@ class Running:
 
 
 class Scripts:
-    """The scripts and functions of one node, and the interpreters they run in.
+    """The scripts and functions of one node, and their interpreters.
 
     Attributes:
-        cache: the scripts by digest.
-        libraries: the libraries of functions.
-        slow: what minds the time that scripts take.
-        running: what runs now.
-        allows_everything: scripts may call commands that are not for scripts (a DEBUG setting).
+        cache: The scripts by SHA-1.
+        libraries: The function libraries.
+        slow: The handler for long-running scripts.
+        running: The running script or function, if any.
+        allows_everything: Whether scripts may call `noscript` commands (a DEBUG setting).
     """
 
     def __init__(self, node: Node) -> None:
@@ -113,7 +113,7 @@ class Scripts:
     # -- interpreters --------------------------------------------------------------------------
 
     def lua(self, *, is_eval: bool) -> Lua:
-        """The interpreter of scripts, or that of functions, made at the first use.
+        """Return the interpreter for scripts or for functions, creating it on first use.
 
         Raises:
             CommandError: lupa is not installed.
@@ -129,22 +129,22 @@ class Scripts:
         return machine
 
     def memory(self, *, is_eval: bool) -> int:
-        """Bytes that an interpreter of Redis would take."""
+        """Return the bytes that the corresponding interpreter would use in Redis."""
         machine = self._machines.get(is_eval)
         return _EMPTY_MACHINE_BYTES + (0 if machine is None else machine.memory)
 
     def flush(self) -> None:
-        """Forget all scripts and the interpreter they ran in."""
+        """Discard all cached scripts and their interpreter."""
         self.cache.clear()
         self._machines.pop(True, None)
 
     # -- scripts -------------------------------------------------------------------------------
 
     def load(self, body: bytes) -> Script:
-        """Compile a script, or find it again.
+        """Compile a script, or return it from the cache.
 
         Raises:
-            CommandError: it is no Lua, or its first line asks for what there is not.
+            CommandError: The script is not valid Lua, or its shebang is invalid.
         """
         sha = hashlib.sha1(body, usedforsecurity=False).hexdigest().encode()
         script = self.cache.get(sha)
@@ -160,7 +160,7 @@ class Scripts:
         return script
 
     def declared(self, entry: Entry, args: Sequence[bytes]) -> script_flags.Flags:
-        """What the script or function that a request runs has declared; None for nothing."""
+        """Return the declared flags of the script or function that a request runs, or None."""
         if len(args) < 2:
             return None
         if entry.name.startswith("fcall"):
@@ -189,15 +189,15 @@ class Scripts:
         """Run a script or a function for a client.
 
         Args:
-            caller: the client.
-            request: what it has sent.
-            name: the digest or the function's name.
-            declared: the flags of the script.
-            work: runs it in an interpreter and returns its encoded reply.
-            is_eval: whether it is a script, not a function.
+            caller: The client.
+            request: The client's request.
+            name: The script's SHA-1, or the function's name.
+            declared: The declared flags.
+            work: Runs the code in an interpreter and returns the encoded reply.
+            is_eval: True for a script, False for a function.
 
         Raises:
-            CommandError: it may not run, or failed by itself.
+            CommandError: The script is not allowed to run, or raised its own error.
         """
         read_only = request[0].lower().endswith(b"_ro")
         out_of_memory = self.node.eviction.out_of_memory
@@ -234,7 +234,7 @@ class Scripts:
         self.running = running
         engine = node.engine
         clock, now = engine.now_ms, engine.now_ms()
-        engine.now_ms = lambda: now  # a script sees no key expire while it runs
+        engine.now_ms = lambda: now  # freeze time, so that no key expires during the script
         node.begin_transaction()
         try:
             return work(running.lua)
@@ -262,7 +262,7 @@ class Scripts:
     # -- what the interpreter asks (`lua.Host`) --------------------------------------------------
 
     def call(self, argv: list[bytes]) -> bytes:
-        """A command of the script that runs, as `redis.call` sends it."""
+        """Run a command for `redis.call` and return its encoded reply."""
         running, client = self.running, self._client
         assert running is not None, "only a running script calls"
         assert client is not None, "a script runs with a client of its own"
@@ -292,7 +292,7 @@ class Scripts:
     def _check(
         self, running: Running, client: Client, entry: Entry | None, argv: list[bytes]
     ) -> None:
-        """Raise why a command may not run in this script, in the order of `scriptCall`."""
+        """Raise CommandError if the script may not run a command, in the order of `scriptCall`."""
         if entry is None:
             raise CommandError("ERR Unknown Redis command called from script")
         if not entry.least <= len(argv) <= entry.most:
@@ -336,42 +336,42 @@ class Scripts:
         return self.running.caller.user.check(entry.fact, argv)[0] == users.ALLOWED
 
     def write_log(self, level: int, text: bytes) -> None:
-        """A line of the script for the log."""
+        """Write a script's message to the log."""
         self.node.log(level, text.decode("utf-8", "replace"))
 
     def set_replication(self, targets: int) -> None:
-        """Send what is written from here on to these targets only."""
+        """Set the propagation targets for the script's later writes."""
         self.node.propagation.targets = targets
 
     def set_protocol(self, resp: int) -> None:
-        """Let the commands of the script answer in this version of the protocol."""
+        """Set the RESP version of replies to the script's commands."""
         assert self._client is not None, "only a running script sets it"
         self._client.resp = resp
 
     def protocol(self) -> int:
-        """The version of the protocol that the commands of the script answer in."""
+        """Return the RESP version of replies to the script's commands."""
         return 2 if self._client is None else self._client.resp
 
     def count_error(self, message: str, *, counted: bool) -> None:
-        """The script answers an error."""
+        """Count an error that the script returns."""
         assert self.running is not None or counted, "only a running script answers"
         if not counted:
-            # Redis takes the first word of an error for its code only if another one follows.
+            # Redis treats the first word as the error code only if another word follows.
             self.node.count_error(message if " " in message[:32] else "ERR")
         caller = self.running.caller if self.running is not None else None
         if caller is not None and caller.executing is not None:
             caller.executing.failed += 1
 
     def tick(self) -> str | None:
-        """The script has run for a while."""
+        """Account for elapsed run time; return an error message if the script must stop."""
         return self.slow.tick()
 
     def is_running(self) -> bool:
-        """Whether a script or a function runs, not the load of a library."""
+        """Return whether a script or function is running, as opposed to a library loading."""
         return self.running is not None
 
     def register(self, arguments: tuple[Any, ...], kind_of: Callable[[Any], str]) -> None:
-        """A library registers a function."""
+        """Register a function for the library being loaded."""
         self.libraries.register(arguments, kind_of)
 
 
@@ -407,7 +407,7 @@ _HELP = (
 def evaluate(c: Client, args: list[bytes]) -> Reply:
     """EVAL script numkeys key ... arg ..., and the same by the SHA-1 of a loaded script."""
     scripts = c.node.scripts
-    if c.node.monitors:  # to be seen before what the script calls
+    if c.node.monitors:  # show the call before the commands that the script runs
         feed(c.node, c, args)
     by_digest = args[0].lower().startswith(b"evalsha")
     if by_digest and len(args[1]) != 40:
@@ -429,7 +429,7 @@ def evaluate(c: Client, args: list[bytes]) -> Reply:
 
 @command("script|load")
 def script_load(c: Client, args: list[bytes]) -> Reply:
-    """SCRIPT LOAD script: its SHA-1."""
+    """SCRIPT LOAD script: return its SHA-1."""
     return bulk(c.node.scripts.load(args[2]).sha)
 
 
@@ -451,7 +451,7 @@ def script_flush(c: Client, args: list[bytes]) -> Reply:
 
 @command("script|debug")
 def script_debug(c: Client, args: list[bytes]) -> Reply:
-    """SCRIPT DEBUG YES|SYNC|NO: there is no debugger of scripts here, so NO is all it can do."""
+    """SCRIPT DEBUG YES|SYNC|NO: only NO is supported, because there is no Lua debugger."""
     if len(args) != 3:
         raise unknown_form(args)
     mode = args[2].upper()
@@ -470,5 +470,5 @@ def script_help(c: Client, args: list[bytes]) -> Reply:
 
 @command("script|kill")
 def script_kill(c: Client, args: list[bytes]) -> Reply:
-    """SCRIPT KILL: end the script that runs, unless it has written."""
+    """SCRIPT KILL: kill the running script, unless it has written."""
     return c.node.scripts.slow.kill(is_eval=True)

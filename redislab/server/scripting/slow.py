@@ -1,15 +1,14 @@
-"""Scripts that take long: BUSY, SCRIPT KILL and FUNCTION KILL.
+"""Long-running scripts: BUSY replies, SCRIPT KILL and FUNCTION KILL.
 
-Follows `scriptInterrupt` and `scriptKill` in `src/script.c` of Redis 7.0. A script that has run for
-`busy-reply-threshold` milliseconds is slow. From then on the node lets its loop run between two
-pieces of the script, and answers BUSY to whoever asks for more than an end of it. That needs the
-package greenlet, with which a function can be left in the middle and entered again, on the same
-thread; so is a command left that waits for another node (`wait_for`). Where it is not installed
-nobody is served while a script runs, and a script that never ends is ended after a thousand million
-instructions.
+Follows `scriptInterrupt` and `scriptKill` in `src/script.c` of Redis 7.0. A script is slow once it
+has run for `busy-reply-threshold` milliseconds. The node then runs its event loop between time
+slices of the script, and replies BUSY to all but the commands that can end it. This needs the
+package greenlet, which suspends and resumes a function on the same thread; a command that waits for
+another node (`wait_for`) is suspended the same way. Without greenlet, no client is served while a
+script runs, and an endless script is killed after a billion instructions.
 
-Time is what the clock says. Where it stands still while a script runs, as in a simulation, a
-hundred million instructions are a second of it, and a script is ended after ten.
+Run time is measured with the node's clock. If that clock does not advance during a script, as in a
+simulation, 100 million instructions count as one second, and a script is killed after ten.
 """
 
 from __future__ import annotations
@@ -35,11 +34,11 @@ try:
 except ImportError:
     greenlet = None
 
-TICK_S = 0.001  # what INSTRUCTIONS_PER_TICK take where no clock says it
+TICK_S = 0.001  # the nominal duration of INSTRUCTIONS_PER_TICK instructions
 LIMIT_S = 10.0
-_CALLS_PER_TICK = 200  # calls of commands, which take more time than instructions
+_CALLS_PER_TICK = 200  # command calls are counted too, because they cost more than instructions
 _CALLS_S = 0.0002
-_SLICE_S = 0.01  # of a slow script at a time
+_SLICE_S = 0.01  # the time slice of a slow script
 _LOAD_LIMIT_S = 0.5
 
 _BUSY = "BUSY Redis is busy running a script. You can only call {0} KILL or SHUTDOWN NOSAVE."
@@ -59,14 +58,14 @@ _UNKILLABLE = (
 
 T = TypeVar("T")
 
-# What came of a piece of work: its reply, or the exception that it raised.
+# The result of a job: its reply, or the exception that it raised.
 _Outcome = tuple[bytes, None] | tuple[None, Exception]
 
 
 def _work_off(work: Callable[[], bytes]) -> None:
-    """What the worker does: one piece of work after the other, each when it is switched to.
+    """Run jobs in the worker greenlet, one per switch.
 
-    A new greenlet for each would cost more time than a short script.
+    Creating a greenlet per job would take longer than a short script.
     """
     while True:
         try:
@@ -77,7 +76,7 @@ def _work_off(work: Callable[[], bytes]) -> None:
 
 
 def _result(outcome: _Outcome) -> bytes:
-    """The reply of a piece of work, or raise what it raised."""
+    """Return a job's reply, or raise its exception."""
     reply, raised = outcome
     if raised is not None:
         raise raised
@@ -86,7 +85,7 @@ def _result(outcome: _Outcome) -> bytes:
 
 
 def _settle(outcome: asyncio.Future[bytes], done: _Outcome) -> None:
-    """Hand a result to who waits for it, unless it has given up."""
+    """Resolve a future with a job's result, unless the future is already done."""
     reply, raised = done
     if outcome.done():
         return
@@ -98,11 +97,12 @@ def _settle(outcome: asyncio.Future[bytes], done: _Outcome) -> None:
 
 
 class SlowScripts:
-    """Minds the time that the scripts of one node take.
+    """The run time tracking and suspension of one node's scripts.
 
     Attributes:
-        client: whose script, or transaction, has been left in the middle and has not ended.
-        outcome: what comes of that script, where its client has no connection (`waits_itself`).
+        client: The client whose script or transaction is suspended, if any.
+        outcome: The future for that script's reply, if its client has no connection
+            (`awaits_slow_scripts`).
     """
 
     def __init__(self, node: Node) -> None:
@@ -110,38 +110,38 @@ class SlowScripts:
         self.client: Client | None = None
         self.outcome: asyncio.Future[bytes] | None = None
         self._worker: Any = None  # the greenlet that scripts run in
-        self._inside = False  # whether it has work to do
-        self._owner: Client | None = None  # whose work that is
-        self._is_slow = False  # whether that was noticed
-        self._awaited: asyncio.Task[Any] | None = None  # what it waits for
-        self._out: list[bytes] | None = None  # where the client's replies go while it runs
-        self._request: list[bytes] = []  # of that client
+        self._inside = False  # whether the worker has an unfinished job
+        self._owner: Client | None = None  # the client of that job
+        self._is_slow = False  # whether the job has exceeded the threshold
+        self._awaited: asyncio.Task[Any] | None = None  # the task that the job is waiting for
+        self._out: list[bytes] | None = None  # the client's reply buffer while the job runs
+        self._request: list[bytes] = []  # the client's request
         self._entry: Entry | None = None
-        self._began = self._told = 0.0  # on the node's clock: the command, its first count
+        self._began = self._told = 0.0  # node clock: command start, end of timed part
         self._elapsed = self._slice = self._last = 0.0
-        self._nominal = 0.0  # what has elapsed, counted in instructions
+        self._nominal = 0.0  # elapsed time derived from the instruction count
         self._clock_moves = False
         self._calls = 0
-        self._limit_s = 0.0  # of the load of a library that is under way
+        self._limit_s = 0.0  # the timeout of the current library load
         self._loading = self._killed = False
 
     @property
     def milliseconds(self) -> int:
-        """How long the script that runs has taken so far."""
+        """The run time of the current script so far."""
         return int(self._elapsed * 1000)
 
     # -- running -------------------------------------------------------------------------------
 
     def run(self, client: Client, request: list[bytes], work: Callable[[], bytes]) -> Reply:
-        """Do work of a client that runs a script; a Block if it does not end in time.
+        """Run a client's script job; return its reply, or a Block if the job is suspended.
 
         Args:
-            client: the client.
-            request: what it has sent.
-            work: returns the encoded reply.
+            client: The client.
+            request: The client's request.
+            work: The job, which returns the encoded reply.
 
         Raises:
-            CommandError: whatever the work raises.
+            CommandError: The job raised it.
         """
         node = self.node
         self._start()
@@ -161,18 +161,18 @@ class SlowScripts:
         if session is None:
             self.outcome = node.loop.create_future()
         else:
-            # The session goes on with what came before this command.
+            # The session continues with the replies from before this command.
             if self._out is outer:
                 self._out = None
             session.out = outer
         self._told = node.clock()
-        client.rewrite_nothing()  # what it writes is sent on by itself, once it has ended
+        client.rewrite_nothing()  # the script's writes are propagated separately when it ends
         return Block((), 0, lambda _c, _key: None, b"")
 
     def _hand_over(self, work: Callable[[], bytes]) -> _Outcome | None:
-        """Let the worker do something; what came of it, or None if it is not done yet."""
+        """Run a job in the worker; return its outcome, or None if it was suspended."""
         if self._worker is not None:
-            with suppress(greenlet.error):  # it may belong to a thread that drove the loop before
+            with suppress(greenlet.error):  # the worker may belong to a previous loop thread
                 return cast("_Outcome | None", self._worker.switch(work))
         self._worker = greenlet.greenlet(_work_off)
         return cast("_Outcome | None", self._worker.switch(work))
@@ -184,14 +184,14 @@ class SlowScripts:
         self._last = self.node.clock()
 
     def tick(self) -> str | None:
-        """A tick's worth of instructions has run; the text of an error if the script is to end."""
+        """Account for one tick of instructions; return an error if the script must stop."""
         return self._pass_time(TICK_S)
 
     def called(self) -> None:
-        """The script has called a command.
+        """Account for a command called by the script.
 
         Raises:
-            UncountedError: the script is to end.
+            UncountedError: The script must stop.
         """
         self._calls += 1
         if self._calls % _CALLS_PER_TICK == 0:
@@ -234,14 +234,14 @@ class SlowScripts:
 
     @property
     def can_wait(self) -> bool:
-        """Whether the command that runs now, in a script or a transaction, may wait."""
+        """Whether the current command in a script or transaction can be suspended."""
         return self._inside and greenlet.getcurrent() is self._worker
 
     def wait_for(self, work: Coroutine[Any, Any, T]) -> T:
-        """What comes of some work that needs the loop; until then the script stands still.
+        """Suspend the script until a coroutine completes, and return its result.
 
         Raises:
-            CommandError: the node ends.
+            CommandError: The node is stopping.
         """
         task: asyncio.Task[T] = in_background(self.node, work)
         self._awaited = task
@@ -271,7 +271,7 @@ class SlowScripts:
         node.refresh()
 
     def _leave_slice(self) -> None:
-        """Between two pieces of the script: its client's replies are not those of the loop."""
+        """Detach the client's reply buffer between time slices and schedule the next slice."""
         client = self.client
         assert client is not None, "a slow script has a client"
         session = client.session
@@ -279,7 +279,7 @@ class SlowScripts:
             self._out, session.out = session.out, None
         if self._awaited is not None:
             return
-        # Where no clock has moved, the loop's own is to move on as far as the script did.
+        # If the clock did not move, advance the loop's time by the slice's nominal duration.
         delay = 0.0 if self._clock_moves else self._slice
         self.node.call_later(delay, self._resume)
 
@@ -327,7 +327,7 @@ class SlowScripts:
         node.replication.resume()
 
     def _note(self, client: Client) -> None:
-        """Count the time since the script was found to be slow, and note the slow command."""
+        """Add the time since the first suspension to the statistics and the slow log."""
         now = self.node.clock()
         client.executing = entry = self._entry
         if entry is None:
@@ -338,20 +338,20 @@ class SlowScripts:
             self.node.note_slow(client, self._request, now - self._began)
 
     def _gate(self, client: Client, entry: Entry, args: list[bytes]) -> None:
-        """Refuse what may not be asked for while a slow script runs, but not to the script."""
+        """Reject commands without `allow_busy` during a slow script, except the script's own."""
         if client.session is not None and "allow_busy" not in entry.flags:
             raise CommandError(self.busy_message())
 
     def busy_message(self) -> str:
-        """The error for everybody else while a script runs."""
+        """Return the BUSY error for other clients while a script runs."""
         running = self.node.scripts.running
         return _BUSY.format("SCRIPT" if running is not None and running.is_eval else "FUNCTION")
 
     def kill(self, *, is_eval: bool) -> bytes:
-        """End the script (SCRIPT KILL) or function (FUNCTION KILL) that runs.
+        """Kill the running script (SCRIPT KILL) or function (FUNCTION KILL).
 
         Raises:
-            CommandError: none runs, it has written, or it is one of the other kind.
+            CommandError: Nothing is running, it has written, or it is of the other kind.
         """
         running = self.node.scripts.running
         if running is None:
@@ -365,7 +365,7 @@ class SlowScripts:
         return OK
 
     def abandon(self) -> None:
-        """The node ends: so do the script that runs and the worker."""
+        """Kill the running script and the worker when the node stops."""
         self._killed = True
         if self.client is not None:
             while self._worker.switch() is None:
@@ -376,17 +376,17 @@ class SlowScripts:
                 self.outcome.cancel()
         worker, self._worker = self._worker, None
         if worker is not None and not self._inside:
-            with suppress(greenlet.error):  # where it belongs to another thread
+            with suppress(greenlet.error):  # the worker may belong to another thread
                 worker.throw()
 
     # -- the load of a library -----------------------------------------------------------------
 
     def begin_load(self, *, limited: bool) -> None:
-        """The code of a library runs from here on."""
+        """Start timing a library load."""
         self._start()
         self._loading = True
         self._limit_s = _LOAD_LIMIT_S if limited else 0.0
 
     def end_load(self) -> None:
-        """It has run."""
+        """Stop timing the library load."""
         self._loading = False

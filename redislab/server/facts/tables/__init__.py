@@ -1,1 +1,1 @@
-"""The tables, one file a family of commands."""
+"""The command spec tables, one module per command family."""

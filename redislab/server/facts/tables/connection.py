@@ -1,6 +1,6 @@
-"""Facts of the commands for connections.
+"""Specs of the Redis 7.0 connection commands.
 
-The notation is told in `redislab/server/facts/loader.py`; the facts are those of Redis 7.0.
+The notation is described in `redislab/server/command_specs/loader.py`.
 """
 
 from __future__ import annotations

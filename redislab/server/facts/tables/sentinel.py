@@ -1,11 +1,11 @@
-"""Facts of the commands that only a Sentinel has, and the names of those it shares with servers.
+"""Specs of the Redis 7.0 Sentinel commands, and the names of those shared with servers.
 
-The notation is told in `redislab/server/facts/loader.py`; the facts are those of Redis 7.0.
+The notation is described in `redislab/server/command_specs/loader.py`.
 """
 
 from __future__ import annotations
 
-# With all of their subcommands.
+# The server commands that a Sentinel also has, including all their subcommands.
 SHARED = (
     "acl",
     "auth",
