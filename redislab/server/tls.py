@@ -115,7 +115,7 @@ class Tls:
             call()
 
 
-# -- loading from local files -- --------------------------------------------------------------------
+# -- from files of this machine --------------------------------------------------------------------
 
 
 def make_contexts(config: Config) -> Contexts:

@@ -96,7 +96,7 @@ class Persistence:
         self.saving.saves = 0
         self.rewriting.rewrites = self.rewriting.failures = 0
 
-    # -- checks ------------------------------------------------------------------------------------
+    # -- gates -------------------------------------------------------------------------------------
 
     @property
     def is_plain(self) -> bool:
@@ -133,7 +133,7 @@ class Persistence:
         if self.loading.running and "loading" not in entry.flags:
             raise CommandError(LOADING)
 
-    # -- callbacks ------------ --------------------------------------------------------------------
+    # -- what happens elsewhere --------------------------------------------------------------------
 
     def _emptied(self) -> None:
         """Cancel running saves after FLUSHALL; with save points, save an empty RDB file."""
