@@ -129,7 +129,7 @@ class Entry:
         return [(STEPS[min(step, last)], calls) for step, calls in sorted(self._steps.items())]
 
     def __repr__(self) -> str:
-        return f"<Entry {self.name}: {self.calls} calls>"
+        return f"<Command {self.name}: {self.calls} calls>"
 
 
 class _FirstCall(list[float]):
@@ -179,7 +179,7 @@ FAMILIES = (
     "replication.commands",
     "migrate",
     "streamhelp",
-    "absent",
+    "unsupported",
 )
 
 

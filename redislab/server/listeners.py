@@ -106,7 +106,7 @@ class Listeners:
             await self._open(config.port, "TCP", None)
         if config.tls_port:
             contexts = self.node.tls.contexts
-            assert contexts is not None, "the certificates are read before anybody listens"
+            assert contexts is not None, "certificates must be loaded before listening"
             await self._open(config.tls_port, "TLS", contexts.clients)
         if config.unixsocket:
             await self._open_unix(config.unixsocket)

@@ -164,7 +164,7 @@ class Node:
         load_commands()
         return HANDLERS
 
-    # -- life ----------------------------------------------------------------------------------
+    # -- lifecycle -----------------------------------------------------------------------------
 
     async def start(self) -> None:
         """Listen on the configured addresses and load the data.
@@ -368,7 +368,7 @@ class Node:
         for client in self.clients.values():
             client.refresh()
 
-    # -- what commands and sessions ask ----------------------------------------------------------
+    # -- used by commands and sessions ----------------------------------------------------------
 
     def now_ms(self) -> int:
         """Return the node's Unix time in milliseconds."""
@@ -458,7 +458,7 @@ class Node:
         """Enforce the output buffer limits."""
         self.limits.check_output(session)
 
-    # -- sending on what changes ---------------------------------------------------------------
+    # -- propagation ------------ ---------------------------------------------------------------
 
     def propagate(self, client: Client, entry: Entry, args: list[bytes]) -> None:
         """Propagate an executed command's changes to the replicas and the AOF."""

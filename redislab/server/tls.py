@@ -115,7 +115,7 @@ class Tls:
             call()
 
 
-# -- from files of this machine --------------------------------------------------------------------
+# -- loading from local files - --------------------------------------------------------------------
 
 
 def make_contexts(config: Config) -> Contexts:

@@ -92,9 +92,9 @@ class CrashLab:
         for place, item in enumerate(found):
             told = self.acked.get(place)
             assert told is None or told[0] == item, (place, item, told)
-            assert item in self.asked, f"nobody wrote {item}"
-        assert len(set(found)) == len(found), "something was done twice"
-        assert len(found) >= promised, f"{promised} were promised, {len(found)} are there"
+            assert item in self.asked, f"{item} was never sent"
+        assert len(set(found)) == len(found), "an item was appended twice"
+        assert len(found) >= promised, f"expected at least {promised} items, got {len(found)}"
         # A transaction is all or nothing; its items are named like 7.0, 7.1, 7.2.
         parts: dict[str, list[str]] = {}
         for item in self.asked:

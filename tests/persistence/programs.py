@@ -99,7 +99,7 @@ class Server:
             return process.wait(START_TIMEOUT_S)
         except subprocess.TimeoutExpired:
             self.kill()
-            pytest.fail(f"{self.kind} did not end:\n{self.log()}")
+            pytest.fail(f"{self.kind} did not exit:\n{self.log()}")
 
     def stop(self, number: int = signal.SIGTERM) -> int:
         """Stop the server gracefully with a signal and return its exit code."""

@@ -50,7 +50,7 @@ def look(one: Server) -> tuple[str, list[str]]:
 @pytest.mark.parametrize("writer", KINDS)
 def test_all_data_come_back(writer: Kind, reader: Kind, form: str, tmp_path: Path) -> None:
     if writer == reader == "real":
-        pytest.skip("that is Redis's own business")
+        pytest.skip("would only test Redis itself")
     digest, seen = write(writer, tmp_path, form)
     with server(reader, tmp_path, *FORMS[form]) as again:
         again.start()

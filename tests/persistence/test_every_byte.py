@@ -73,10 +73,10 @@ def test_each_file_cut_at_each_byte(form: str) -> None:
             found = crash.start_on(cut)
             outcomes[name, found is not None] = outcomes.get((name, found is not None), 0) + 1
             if found is None:
-                assert crash.lab.files() == cut, "what is refused is left as it was"
+                assert crash.lab.files() == cut, "rejected files must stay unchanged"
                 continue
             if not name.endswith(".incr.aof"):
-                assert is_whole_to_redis(name, files[name], size), f"half of {name} was taken"
+                assert is_whole_to_redis(name, files[name], size), f"loaded a partial {name}"
                 continue
             crash.check(found, 6)
             # Writes after the recovery must survive the next restart too.

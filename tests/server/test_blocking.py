@@ -65,7 +65,7 @@ class Stage:
         for _ in range(5000):
             if self.waiting() == count:
                 return
-        pytest.fail(f"{self.waiting()} clients wait, not {count}")
+        pytest.fail(f"{self.waiting()} clients are blocked, not {count}")
 
     def close(self) -> None:
         """Disconnect all clients."""

@@ -63,7 +63,7 @@ KILL_ME = b"CLIENT KILL TYPE normal SKIPME no"
 
 
 @pytest.mark.parametrize(
-    ("queued", "heard"),
+    ("queued", "expected"),
     [
         # The client kills itself: later commands still run, but their replies are dropped.
         ((b"PING", KILL_ME, b"SET d 1", b"SUBSCRIBE a"), b"*4\r\n+PONG\r\n:1\r\n"),

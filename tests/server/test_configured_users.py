@@ -57,7 +57,7 @@ def test_the_line_about_the_default_user_decides(text: str, argv: list[str]) -> 
 
 
 @pytest.mark.parametrize(
-    ("text", "is_told"),
+    ("text", "warns"),
     [
         (f"{PASSWORD}\n{USER}", True),
         (f"{PASSWORD}\nuser default on nopass ~* &* +@all", True),

@@ -54,11 +54,11 @@ def wait_until_busy(wire: Wire) -> Reply:
         reply = wire.call(b"PING")
         return reply if reply.is_error else None
 
-    return until(refused, "the script was never found to be slow")
+    return until(refused, "the server never replied BUSY")
 
 
 def wait_until_idle(wire: Wire) -> None:
-    until(lambda: not wire.call(b"PING").is_error, "the script was never ended")
+    until(lambda: not wire.call(b"PING").is_error, "the script never ended")
 
 
 @pytest.mark.parametrize("script", [ENDLESS, STUBBORN, CALLING])

@@ -84,7 +84,7 @@ class Selector:
         twin.channels = None if self.channels is None else self.channels.copy()
         return twin
 
-    # -- questions -----------------------------------------------------------------------------
+    # -- checks --- -----------------------------------------------------------------------------
 
     def check(self, fact: CommandFact, args: Sequence[bytes]) -> tuple[int, int]:
         """Return ALLOWED or the reason for denial, and the offending argument's position."""
@@ -313,7 +313,7 @@ class User:
         self.selectors = [selector.copy() for selector in other.selectors]
         self.plain = other.plain
 
-    # -- questions -----------------------------------------------------------------------------
+    # -- checks --- -----------------------------------------------------------------------------
 
     def accepts(self, password: bytes) -> bool:
         """Return whether the user is enabled and the password is valid."""

@@ -322,7 +322,7 @@ class Config(Settings):
         for callback in self._listeners.get(name, ()):
             callback()
 
-    # -- what a node asks at its start -----------------------------------------------------------
+    # -- used at startup ------------- -----------------------------------------------------------
 
     @property
     def listen_addresses(self) -> list[ListenAddress]:

@@ -112,7 +112,7 @@ crash-log-enabled  bool  yes  unbuilt
 crash-memcheck-enabled  bool  yes  unbuilt
 daemonize  bool  no  immutable
 databases  int 1..INT  16  immutable
-dir  directory  .  protected settled
+dir  directory  .  protected deny-loading
 disable-thp  bool  yes  immutable unbuilt
 dynamic-hz  bool  yes
 hz  int 0..INT  10
@@ -185,7 +185,7 @@ stream-node-max-entries  int 0..LONG  100
 zset-max-listpack-entries/zset-max-ziplist-entries  uint 0..LONG  128
 zset-max-listpack-value/zset-max-ziplist-value  umemory 0..LONG  64
 
-# What is measured and notified
+# Monitoring and notifications
 latency-monitor-threshold  int 0..LONG  0
 latency-tracking  bool  yes
 latency-tracking-info-percentiles  percentiles  50 99 99.9
@@ -202,7 +202,7 @@ aof-use-rdb-preamble  bool  yes
 appenddirname  appenddirname:dirname!  appendonlydir  immutable
 appendfilename  appendfilename:filename!  appendonly.aof  immutable
 appendfsync  everysec|always|no  everysec
-appendonly  bool  no  settled
+appendonly  bool  no  deny-loading
 auto-aof-rewrite-min-size  memory 0..LONG  64mb
 auto-aof-rewrite-percentage  int 0..INT  100
 dbfilename  dbfilename:filename  dump.rdb  protected
@@ -226,7 +226,7 @@ propagation-error-behavior  ignore|panic|panic-on-replicas  ignore
 repl-backlog-size  memory 1..LONG  1mb
 repl-backlog-ttl  int 0..LONG  3600
 repl-disable-tcp-nodelay  bool  no
-repl-diskless-load  disabled|on-empty-db|swapdb  disabled  settled
+repl-diskless-load  disabled|on-empty-db|swapdb  disabled  deny-loading
 repl-diskless-sync  bool  yes
 repl-diskless-sync-delay  int 0..INT  5
 repl-diskless-sync-max-replicas  int 0..INT  0
@@ -360,7 +360,7 @@ def _directive(line: str) -> Directive:
         value,
         immutable="immutable" in given,
         protected="protected" in given,
-        settled="settled" in given,
+        settled="deny-loading" in given,
         hidden="hidden" in given,
         sensitive="sensitive" in given,
         unbuilt="unbuilt" in given,

@@ -54,20 +54,20 @@ USAGE = """Usage: redislab server [/path/to/redis.conf] [options] [-]
        redislab server --test-memory <megabytes>
        redislab server --check-system
 
-An option is a directive of redis.conf with two hyphens in front, and its values after it:
-       redislab server (as Redis does without a configuration, on this machine only)
+An option is a redis.conf directive prefixed with two hyphens, followed by its values:
+       redislab server (default configuration, listening on loopback only)
        redislab server --port 7777
        redislab server --port 7777 --save 900 1 --maxmemory 100mb
        redislab server /etc/myredis.conf --loglevel verbose
        echo 'maxmemory 128mb' | redislab server -
 
-Directives to begin with:
-       --requirepass secret         clients have to log in with this password
-       --replicaof 127.0.0.1 6379   follow this server
-       --appendonly yes             write every change to a file
-       --save ""                    save no snapshots
+Common directives:
+       --requirepass secret         require clients to authenticate with this password
+       --replicaof 127.0.0.1 6379   replicate from this master
+       --appendonly yes             log every write to the append-only file
+       --save ""                    disable RDB snapshots
        --maxmemory-policy allkeys-lru
-       --bind "* -::*"              listen on all addresses, not on this machine's own alone
+       --bind "* -::*"              listen on all interfaces, not only on loopback
 
 Try it, in another terminal:
        redis-cli -p 7777 set greeting hello

@@ -96,7 +96,7 @@ class AppendOnlyFile:
         self._config, self._outbox = node.config, node.outbox
         node.outbox.flush = self.flush_before_replies
 
-    # -- what goes in ----------------------------------------------------------------------------
+    # -- input ------ ----------------------------------------------------------------------------
 
     def feed(self, unit: Sequence[tuple[int, Sequence[bytes]]]) -> None:
         """Buffer an atomic unit of commands; this is the AOF's propagation sink."""
@@ -313,7 +313,7 @@ class AppendOnlyFile:
 
     def _take_back(self, written: int, *, tells: bool) -> int:
         """Truncate a partial write; return the number of its bytes that remain in the file."""
-        assert self.file is not None, "something was written to it"
+        assert self.file is not None, "a short write implies an open file"
         try:
             self.file.truncate(self.increment_size)
         except OSError as failure:
@@ -322,7 +322,7 @@ class AppendOnlyFile:
             return written
         return 0
 
-    # -- to the medium -----------------------------------------------------------------------------
+    # -- fsync ------- -----------------------------------------------------------------------------
 
     def _sync_always(self, file: DiskFile) -> asyncio.Future[None]:
         self._synced_size = self.increment_size

@@ -65,4 +65,4 @@ def _at_once(work: Coroutine[Any, Any, bytes]) -> bytes:
         except StopIteration as finished:
             reply: bytes = finished.value
             return reply
-        assert waits_for is None, "this must not wait for anything"
+        assert waits_for is None, "synchronous work must not await a future"

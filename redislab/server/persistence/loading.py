@@ -62,7 +62,7 @@ class Loading:
         """Whether the node is still loading and opening its files after its start."""
         return self._starting
 
-    # -- the start of a node -----------------------------------------------------------------------
+    # -- startup ----------- -----------------------------------------------------------------------
 
     async def start_up(self) -> None:
         """Load the dataset, and open the AOF if it is enabled.
@@ -150,7 +150,7 @@ class Loading:
             manifest = manifest.with_base(
                 config.appendfilename, "rdb" if config.aof_use_rdb_preamble else "aof"
             )
-            assert manifest.base is not None, "it was just added"
+            assert manifest.base is not None, "the base was just added"
             await self._make_first_base(manifest.base.name)
         if not is_known:
             manifest = manifest.with_increment(config.appendfilename)
@@ -363,7 +363,7 @@ class Loading:
         interval = self.node.config.loading_process_events_interval_bytes
         return reader.offset // interval * interval if interval else 0
 
-    # -- going on ----------------------------------------------------------------------------------
+    # -- progress ----------------------------------------------------------------------------------
 
     @asynccontextmanager
     async def _going_on(self, total_bytes: int) -> AsyncIterator[None]:

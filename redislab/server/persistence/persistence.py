@@ -96,7 +96,7 @@ class Persistence:
         self.saving.saves = 0
         self.rewriting.rewrites = self.rewriting.failures = 0
 
-    # -- gates -------------------------------------------------------------------------------------
+    # -- checks ------------------------------------------------------------------------------------
 
     @property
     def is_plain(self) -> bool:
@@ -133,7 +133,7 @@ class Persistence:
         if self.loading.running and "loading" not in entry.flags:
             raise CommandError(LOADING)
 
-    # -- what happens elsewhere --------------------------------------------------------------------
+    # -- callbacks ------------ --------------------------------------------------------------------
 
     def _emptied(self) -> None:
         """Cancel running saves after FLUSHALL; with save points, save an empty RDB file."""

@@ -106,7 +106,7 @@ class Rewriting:
         config = self.node.config
         return config.absolute(f"{config.appenddirname}/{name}")
 
-    # -- when it is time ---------------------------------------------------------------------------
+    # -- scheduling ---- ---------------------------------------------------------------------------
 
     def start_scheduled(self) -> None:
         """Start a scheduled rewrite."""
@@ -289,7 +289,7 @@ class Rewriting:
             manifest = self.manifest.with_base(
                 config.appendfilename, "rdb" if self._is_rdb else "aof"
             )
-            assert manifest.base is not None, "it was just added"
+            assert manifest.base is not None, "the base was just added"
             made = [manifest.base.name]
             went_well = self._rename(
                 config.absolute(self.temporary_name), self.temporary_name, made[0], "base"
@@ -451,7 +451,7 @@ class Rewriting:
             self.manifest = self.manifest.without_history()
             await self.write_manifest(self.manifest)
 
-    # -- switched on and off -----------------------------------------------------------------------
+    # -- enable and disable  -----------------------------------------------------------------------
 
     def switch_on(self) -> bool:
         """Enable the AOF for CONFIG SET appendonly yes; return whether that succeeded."""

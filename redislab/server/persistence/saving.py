@@ -152,7 +152,7 @@ class Saving:
             raise OSError(errno.EIO, os.strerror(errno.EIO))
         return self.node.config.absolute(self.node.config.dbfilename)
 
-    # -- at once -----------------------------------------------------------------------------------
+    # -- in the foreground -------------------------------------------------------------------------
 
     async def save(self, *, durable: bool = True) -> bool:
         """Save in the foreground; return whether that succeeded.
@@ -228,7 +228,7 @@ class Saving:
         log.notice("DB saved on disk")
         return True
 
-    # -- when it is time ---------------------------------------------------------------------------
+    # -- scheduling ---- ---------------------------------------------------------------------------
 
     def cron(self) -> None:
         """Start a background save if a save point has been reached."""

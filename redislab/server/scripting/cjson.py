@@ -383,7 +383,7 @@ class _Decoder:
     def _next(self) -> _Token:
         data = self._data
         space = _SPACE.match(data, self._at)
-        assert space is not None, "the pattern matches nothing as well"
+        assert space is not None, "the pattern also matches the empty string"
         at = self._at = space.end()
         first = data[at : at + 1]
         if first in {b"", b"\0"}:
@@ -427,7 +427,7 @@ class _Decoder:
         parts = []
         while True:
             plain = _PLAIN.match(data, at)
-            assert plain is not None, "the pattern matches nothing as well"
+            assert plain is not None, "the pattern also matches the empty string"
             parts.append(plain[0])
             at = plain.end()
             mark = data[at : at + 1]

@@ -71,7 +71,7 @@ class Libraries:
         self.functions: dict[bytes, Function] = {}
         self._loading: Library | None = None
 
-    # -- loading and keeping -------------------------------------------------------------------
+    # -- loading and storing -------------------------------------------------------------------
 
     def sources(self) -> list[bytes]:
         """Return the source of every library, in the form that `restore` takes."""

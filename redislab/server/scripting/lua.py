@@ -165,7 +165,7 @@ class Lua:
             self._garbage()  # Lua lets garbage grow to the size of the sandbox
         return max(int((self._garbage(b"count") - self._empty) * 1024), 0)
 
-    # -- what Python calls ---------------------------------------------------------------------
+    # -- called by Python  ---------------------------------------------------------------------
 
     def compile(self, source: bytes) -> Any:
         """Compile source code into a chunk for `run` or `load`.
@@ -204,7 +204,7 @@ class Lua:
         if problem is not None:
             raise ScriptError(problem, counted=False)
 
-    # -- what scripts call -----------------------------------------------------------------------
+    # -- called by scripts -----------------------------------------------------------------------
 
     def _calls(self) -> dict[bytes, Callable[..., Any]]:
         return {

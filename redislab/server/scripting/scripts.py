@@ -259,13 +259,13 @@ class Scripts:
         self.count_error(message, counted=True)
         return error(message)
 
-    # -- what the interpreter asks (`lua.Host`) --------------------------------------------------
+    # -- called by the interpreter (`lua.Host`) --------------------------------------------------
 
     def call(self, argv: list[bytes]) -> bytes:
         """Run a command for `redis.call` and return its encoded reply."""
         running, client = self.running, self._client
-        assert running is not None, "only a running script calls"
-        assert client is not None, "a script runs with a client of its own"
+        assert running is not None, "no script is running"
+        assert client is not None, "the script has no client"
         self.slow.called()
         entry = self._find(argv)
         client.executing = entry
@@ -276,7 +276,7 @@ class Scripts:
                 entry.rejected += 1
             self.node.count_error(refused.message)
             raise
-        assert entry is not None, "an unknown command is refused"
+        assert entry is not None, "_check must reject unknown commands"
         running.wrote |= entry.writes
         running.has_read |= "readonly" in entry.flags
         reply = dispatch.execute(client, entry, argv)
@@ -332,7 +332,7 @@ class Scripts:
         entry = self._find(argv)
         if entry is None:
             raise CommandError("ERR Invalid command passed to redis.acl_check_cmd()")
-        assert self.running is not None, "only a running script asks"
+        assert self.running is not None, "no script is running"
         return self.running.caller.user.check(entry.fact, argv)[0] == users.ALLOWED
 
     def write_log(self, level: int, text: bytes) -> None:
@@ -345,7 +345,7 @@ class Scripts:
 
     def set_protocol(self, resp: int) -> None:
         """Set the RESP version of replies to the script's commands."""
-        assert self._client is not None, "only a running script sets it"
+        assert self._client is not None, "no script is running"
         self._client.resp = resp
 
     def protocol(self) -> int:
@@ -354,7 +354,7 @@ class Scripts:
 
     def count_error(self, message: str, *, counted: bool) -> None:
         """Count an error that the script returns."""
-        assert self.running is not None or counted, "only a running script answers"
+        assert self.running is not None or counted, "no script is running"
         if not counted:
             # Redis treats the first word as the error code only if another word follows.
             self.node.count_error(message if " " in message[:32] else "ERR")

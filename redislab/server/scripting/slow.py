@@ -80,7 +80,7 @@ def _result(outcome: _Outcome) -> bytes:
     reply, raised = outcome
     if raised is not None:
         raise raised
-    assert reply is not None, "what has raised nothing has a reply"
+    assert reply is not None, "a job without an exception must have a reply"
     return reply
 
 
@@ -92,7 +92,7 @@ def _settle(outcome: asyncio.Future[bytes], done: _Outcome) -> None:
     if raised is not None:
         outcome.set_exception(raised)
     else:
-        assert reply is not None, "what has raised nothing has a reply"
+        assert reply is not None, "a job without an exception must have a reply"
         outcome.set_result(reply)
 
 
@@ -258,7 +258,7 @@ class SlowScripts:
 
     def _become_slow(self) -> None:
         node, running = self.node, self.node.scripts.running
-        assert running is not None, "only a script that runs is slow"
+        assert running is not None, "no script is running"
         self.client = running.caller
         self._is_slow = True
         kill = "SCRIPT KILL" if running.is_eval else "FUNCTION KILL"
@@ -379,7 +379,7 @@ class SlowScripts:
             with suppress(greenlet.error):  # the worker may belong to another thread
                 worker.throw()
 
-    # -- the load of a library -----------------------------------------------------------------
+    # -- library loading ----- -----------------------------------------------------------------
 
     def begin_load(self, *, limited: bool) -> None:
         """Start timing a library load."""
