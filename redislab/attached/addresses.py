@@ -65,11 +65,11 @@ class Access:
     """The login, the TLS settings and the database for a connection.
 
     Attributes:
-        username: None is the default user. Not shown, because redis-cli reads the lone word in
-            "redis://word@host" as a password.
-        password: None where there is none.
+        username: None for the default user. Hidden from `repr`, because redis-cli reads the lone
+            word in "redis://word@host" as a password.
+        password: None if there is none.
         tls: None for plain TCP.
-        db: The database.
+        db: The database number.
     """
 
     username: str | None = field(default=None, repr=False)
@@ -78,7 +78,7 @@ class Access:
     db: int = 0
 
     def with_login(self, username: str | None, password: str | None) -> Access:
-        """The same connection with another login."""
+        """Return a copy with different credentials."""
         return replace(self, username=_text(username), password=_text(password))
 
 
@@ -94,14 +94,14 @@ def read_addresses(
     """Parse the arguments of `attach`.
 
     Args:
-        texts: Each like "redis://user:password@host:port/db?option=value". Commas separate several
+        texts: URLs like "redis://user:password@host:port/db?option=value". Commas separate several
             hosts, and everything but the host is optional.
         tls: redis-py's `ssl_...` options.
-        credentials: `username` and `password`, which replace those in the addresses.
+        credentials: `username` and `password`, which override those in the URLs.
 
     Raises:
-        AddressError: An address is malformed, or two of them ask for different things.
-        TypeError: An address is not text, or there is no such TLS option.
+        AddressError: If an address is malformed, or two addresses have conflicting settings.
+        TypeError: If an address is not a string, or a TLS option is unknown.
     """
     for name in tls:
         if name not in TLS_OPTIONS:
@@ -204,7 +204,7 @@ def _unreadable(why: str) -> AddressError:
 
 
 def _text(value: object) -> str | None:
-    """Validate a user name or password: an encoding error further on would quote it."""
+    """Validate a user name or password early, because a later encoding error would quote it."""
     if isinstance(value, bytes):
         value = value.decode(errors="surrogateescape")
     if not isinstance(value, str | None):
@@ -236,7 +236,7 @@ def _tls(options: Mapping[str, Any]) -> Tls:
         **texts,
         insecure=not verifies,
         check_hostname=str(options.get("ssl_check_hostname")).lower() not in _FALSE,
-        # Without one, OpenSSL would ask on the terminal.
+        # Without a password, OpenSSL would prompt on the terminal.
         key_password=_text(password() if callable(password) else password) or "",
         min_version=versions.get(str(version)),
     )

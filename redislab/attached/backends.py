@@ -1,8 +1,8 @@
-"""The book's labs, adapted to read servers that they did not start.
+"""The book's labs, adapted to monitor servers that they did not start.
 
-An attached lab keeps one of these in private, and passes on only the calls that it lists
-(`labs.py`). The book's labs take a node's announced address to be the one they connect to. These
-look it up in the directory instead.
+An attached lab holds one of these backends privately, and forwards only the calls that it lists
+(`labs.py`). The book's labs connect to a node's announced address, whereas these look it up in the
+directory.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ KEYS_EXPIRE_SECONDS = 3600
 
 
 class Backend(RecordedLab):
-    """What the four backends share."""
+    """The base class of the four backends."""
 
     relayed = False
 
@@ -56,7 +56,7 @@ class Backend(RecordedLab):
         NetworkLab.__init__(self, "redis", 0)  # the labs' own constructors would start nodes
 
     def name_of(self, node: Named | None) -> str:
-        """Return the name of a node. None is a reachable master, or else the first node."""
+        """Return a node's name. None selects a reachable master, or else the first node."""
         if node is not None:
             return self.find(node).name
         usable = [name for name in self.nodes if not self.members.named(name).problem]
@@ -84,9 +84,9 @@ class Backend(RecordedLab):
         return cast("redis.Redis", self.observer(name))
 
     def _unasked(self, name: str) -> str:
-        """Return the state of a node that the lab does not ask, or else an empty string.
+        """Return the state of a node that the lab does not poll, or "" for any other node.
 
-        Such a node is not down: one that its peers have trouble with counts as silent.
+        Such a node is not considered down, unless its peers report a problem with it.
         """
         problem = self.members.named(name).problem
         if not problem or self.watcher.member(name).trouble:
@@ -114,14 +114,14 @@ class Backend(RecordedLab):
                     master = by_name.get(follows.name)
                     if master is not None and _share_a_stream(each, master):
                         by_address[upstream] = master
-                # Its master lists it under the port that it listens on, not that of a tunnel.
+                # Its master lists it under its listening port, not the port of a tunnel.
                 own = replace(each, port=int(each.info.get("tcp_port") or each.port))
                 found.append(follower(own, by_address))
         return tuple(found)
 
 
 class ServerBackend(Backend, SingleLab):
-    """One server."""
+    """The backend for a single server."""
 
     @property
     def node(self) -> NodeHandle:
@@ -130,14 +130,14 @@ class ServerBackend(Backend, SingleLab):
 
 
 class ReplicasBackend(Backend, ReplicationLab):
-    """A master and its replicas."""
+    """The backend for a master and its replicas."""
 
     @property
     def master(self) -> NodeHandle:
-        """The master, as the servers report now.
+        """The current master, as the servers report it.
 
         Raises:
-            LookupError: No server that answers is a master.
+            LookupError: If no responding server is a master.
         """
         name = self.snapshot().master
         if not name:
@@ -149,7 +149,7 @@ class ReplicasBackend(Backend, ReplicationLab):
         return self.nodes[name]
 
     def snapshot(self) -> ReplicationSnapshot:
-        """What the servers report now. One that does not answer is not `up`."""
+        """Query the servers for their state. A server that does not respond is not `up`."""
         nodes = tuple(self._snapshot_of(handle) for handle in self.nodes.values())
         followers = self._followers(nodes)
         masters = [each.name for each in nodes if each.up and each.role != "slave"]
@@ -159,7 +159,7 @@ class ReplicasBackend(Backend, ReplicationLab):
 
 
 class SentinelsBackend(Backend, SentinelLab):
-    """A master with replicas and Sentinels."""
+    """The backend for a master with replicas and Sentinels."""
 
     def __init__(self, watcher: Watcher) -> None:
         Backend.__init__(self, watcher)
@@ -169,12 +169,12 @@ class SentinelsBackend(Backend, SentinelLab):
         self._first = self.nodes[self.name_of(None)]
 
     def name_in(self, detail: str) -> str:
-        """The server that an event of a Sentinel is about: "slave name 127.0.0.1 6380 ..."."""
+        """Return the server named in a Sentinel event, such as "slave name 127.0.0.1 6380 ..."."""
         _, _, host, port, *_ = detail.split(" ")
         return self.members.name_at((host, int(port)))
 
     def snapshot(self) -> SentinelSnapshot:
-        """What servers and Sentinels report now. One that does not answer is not `up`."""
+        """Query the servers and Sentinels. A node that does not respond is not `up`."""
         nodes = tuple(self._snapshot_of(handle) for handle in self.servers)
         return SentinelSnapshot(self.now, nodes, self._followers(nodes), self._opinions())
 
@@ -186,7 +186,7 @@ class SentinelsBackend(Backend, SentinelLab):
         return found if found.up else replace(found, state=self._unasked(found.name) or found.state)
 
     def _ask_opinion(self, client: Any, known: Opinion) -> Opinion:
-        """Votes come from events: the command that reads them is the one that asks for a vote."""
+        """Query a Sentinel. Its vote comes from events, because querying it would request one."""
         master, info = client.sentinel_master(self.service), client.info("sentinel")
         leader, epoch = self.watcher.votes.get(known.name, ("*", 0))
         return opinion(
@@ -200,26 +200,26 @@ class SentinelsBackend(Backend, SentinelLab):
 
 
 class ClusterBackend(Backend, ClusterLab):
-    """A cluster."""
+    """The backend for a cluster."""
 
     def __init__(self, watcher: Watcher) -> None:
         Backend.__init__(self, watcher)
         self._ids, self._writers = {}, []
 
     def id_of(self, node: Named) -> str:
-        """The ID of a node, 40 hexadecimal digits."""
+        """Return a node's ID, 40 hexadecimal digits."""
         return self.members.named(self.find(node).name).id
 
     def client(self, node: Named | None = None, **options: Any) -> Any:
-        """A blocking `RedisCluster` from redis-py, or a client that stays with `node`."""
+        """Return a blocking redis-py `RedisCluster`, or a client for `node` only."""
         return super().client(node, **(_with_hosts(options) if node is None else options))
 
     def async_client(self, node: Named | None = None, **options: Any) -> Any:
-        """The same for asyncio."""
+        """Return an asyncio redis-py `RedisCluster`, or a client for `node` only."""
         return super().async_client(node, **(_with_hosts(options) if node is None else options))
 
     def slot_client(self, *, at: str = CLIENT, **options: Any) -> SlotClient:
-        """An asyncio client that shows its slot map, and counts redirections."""
+        """Return an asyncio client that exposes its slot map and counts redirects."""
         timeouts = ("socket_timeout", "socket_connect_timeout")
         options = dict.fromkeys(timeouts, CLIENT_TIMEOUT_SECONDS) | options
 
@@ -230,7 +230,7 @@ class ClusterBackend(Backend, ClusterLab):
         return SlotClient(connect, [self._seed_address(name) for name in self._seeds()])
 
     def glance(self) -> ClusterSnapshot:
-        """A snapshot for a picture, in which peers speak for nodes that the lab does not ask."""
+        """Return a snapshot for a view, using peers' reports for nodes that are not polled."""
         now: ClusterSnapshot = super().glance()
 
         def completed(member: Member) -> Member:
@@ -243,7 +243,7 @@ class ClusterBackend(Backend, ClusterLab):
         return replace(now, members=tuple(map(completed, now.members)))
 
     def reigns(self, slot: int) -> list[Reign]:
-        """Which node was the master of a slot when, as far as was seen, to a second."""
+        """Return the observed history of a slot's masters, accurate to about a second."""
         names = {str(node.endpoint): node.name for node in self.members.nodes}
         found: list[Reign] = []
         owner, until, then = self.ask().owner(slot), float("inf"), ""
@@ -263,12 +263,12 @@ class ClusterBackend(Backend, ClusterLab):
         return _ClusterWriter(self, name, **options)
 
     def _seeds(self) -> list[str]:
-        """The nodes that a client may ask for the slot map, healthy ones first."""
+        """Return the seed nodes from which a client may fetch the slot map, healthy ones first."""
         usable = [name for name in self.nodes if not self.members.named(name).problem]
         return sorted(usable or self.nodes, key=lambda it: bool(self.watcher.member(it).trouble))
 
     def _seed_address(self, name: str) -> Address:
-        """The address by which a client asks the directory for a node."""
+        """Return the address under which a client looks up a node in the directory."""
         node = self.members.named(name)
         host, port = node.announced or ("", node.endpoint.port)
         if not host or ":" in host:  # it has to fit into a URL, and is never looked up

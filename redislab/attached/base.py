@@ -1,9 +1,9 @@
-"""What every attached lab offers.
+"""`AttachedLab`, the base class of labs that are attached to existing servers.
 
-`AttachedLab` inherits nothing from the book's labs. It has a private backend, and its body is the
-complete list of its calls: those passed on as they are (`Offered`, `Call`), those that check
-`drills` first, and those that only explain why they refuse. A method that is added to a lab of the
-book does not appear here until somebody lists it.
+`AttachedLab` inherits nothing from the book's labs. It has a private backend, and its body lists
+its complete interface: calls that are forwarded unchanged (`Delegated`, `DelegatedMethod`), calls
+that check `drills` first, and calls that only raise an explanatory error. A method that is added to
+one of the book's labs does not appear here until it is listed.
 """
 
 from __future__ import annotations
@@ -42,11 +42,11 @@ if TYPE_CHECKING:
     from redislab.benchmark import Result
 
 _TESTS = ("PING", "GET", "SET")
-_TAGS_MAX = 5000  # hash tags to try for one that a node serves
+_TAGS_MAX = 5000  # the most hash tags to try when looking for one that a node serves
 
 
 class Place:
-    """What an attached lab shows of its world."""
+    """The read-only part of its world that an attached lab exposes."""
 
     def __init__(self, world: OutsideWorld) -> None:
         self._backend = world
@@ -60,12 +60,12 @@ class Place:
 
 
 class AttachedLab:
-    """What every attached lab offers.
+    """The base class of labs that are attached to existing servers.
 
     Attributes:
-        drills: Whether it may do what users notice.
-        keys_prefix: What all keys that it writes begin with.
-        keys_expire_s: The seconds after which they are gone.
+        drills: Whether disruptive operations, which users may notice, are allowed.
+        keys_prefix: The prefix of all keys that the lab writes.
+        keys_expire_s: The TTL of those keys, in seconds.
     """
 
     def __init__(self, backend: Backend, *, drills: bool) -> None:
@@ -149,23 +149,23 @@ class AttachedLab:
 
     @property
     def changed(self) -> int:
-        """How often something has happened, as far as is known without a question."""
+        """A counter that increases whenever a change is observed. Reading it sends no command."""
         return self._watcher.changed
 
     @property
     def is_writing(self) -> bool:
-        """Whether a client of the lab writes now."""
+        """Whether any of the lab's writers is running."""
         return any(writer.is_running for writer in self._started)
 
     def needs(self, seconds: float = 5.0) -> dict[str, float]:
-        """What `redislab.choosing` asks, as far as the servers know it. Nothing is written.
+        """Measure the inputs for `redislab.choosing` from server statistics, without writing.
 
             choose(lab.needs(), outage_s=60, lost_writes=1000)
 
-        It warns if a server could not be counted.
+        Warns if a server could not be sampled.
 
         Args:
-            seconds: How long to count reads and writes. Do it at the busiest hour.
+            seconds: The duration for which to count reads and writes. Sample at peak load.
         """
         from redislab.attached.counting import needs_of
 
@@ -192,22 +192,23 @@ class AttachedLab:
         node: Named | None = None,
         **options: Any,
     ) -> Result:
-        """Measure a server with one client, for a second.
+        """Benchmark a server with one client for one second.
 
-        More clients, a pipeline, or more than five seconds are a load that users may notice, and
+        More clients, pipelining or more than five seconds create a load that users may notice, and
         need `drills=True`.
 
         Args:
-            test: "PING", "GET" or "SET", with a key of the lab's own; or a command as a list of
-                words. One that does more than read needs drills.
-            node: The server. None means the master, or the first one.
+            test: "PING", "GET" or "SET" on one of the lab's keys, or a command as a list of words.
+                A command that is not read-only needs drills.
+            node: The server. None means the master, or the first node.
             options: As for every lab: `clients`, `duration_s`, `payload` in bytes, and others.
 
         Raises:
-            DrillsOffError: This would be a load, and drills are not allowed.
-            ValueError: There is no such test.
-            LookupError: It would write, and no master can be reached.
-            benchmark.ConnectError: A connection was lost. With drills, `reconnect=True` goes on.
+            DrillsOffError: If the load is heavy and drills are not allowed.
+            ValueError: If the test is unknown.
+            LookupError: If the test writes and no master is reachable.
+            benchmark.ConnectError: If a connection is lost. With drills, `reconnect=True` continues
+                instead.
         """
         from redislab import benchmark
 
@@ -238,7 +239,7 @@ class AttachedLab:
         """Verify a node on a new connection, for callers whose own connections cannot do it.
 
         Raises:
-            redis.ConnectionError: It is another server. If none answers, `error` is raised.
+            redis.ConnectionError: If a different server answers. If none does, `error` is raised.
         """
         node.route()
         kind = self._world.connector.blocking(self._world.access_of(node), lambda _: node)
@@ -275,7 +276,7 @@ class AttachedLab:
         return [word, self._key_at(node, "measured"), *more]
 
     def _key_at(self, node: str, name: str) -> str:
-        """Return a key of the lab's own that a node serves."""
+        """Return a key under the lab's prefix that the node serves."""
         key, finder = f"{self.keys_prefix}{name}", self._watcher.finder
         if not (isinstance(finder, ReplicationFinder) and finder.is_sharded):
             return key
@@ -305,12 +306,12 @@ class AttachedLab:
     async_client = Call[Any]()
 
     def cli(self, command: str, node: Named | None = None, *, password: str | None = None) -> str:
-        """What redis-cli prints for a command. The lab logs in, and does not check the command.
+        """Run a command and return redis-cli's output. It is authenticated, but not checked.
 
         Args:
             command: The command line, such as "INFO memory".
-            node: The server. None means the master, or the first one.
-            password: Another password.
+            node: The server. None means the master, or the first node.
+            password: A password to use instead of the lab's.
         """
         talk = self._talk(node, password, timeout_s=None)
         try:
@@ -327,7 +328,7 @@ class AttachedLab:
         wait_s: float = 1.0,
         silence_s: float = SILENCE_S,
     ) -> bytes:
-        """Send raw bytes on a new connection, without a login, and return what comes back."""
+        """Send raw bytes on a new, unauthenticated connection and return the response."""
         target = self._node(node)
         self._verify(target, ConnectionError)
         endpoint = target.route()
@@ -351,15 +352,15 @@ class AttachedLab:
     # -- drills ------------------------------------------------------------------------------------
 
     def pause_writes(self, seconds: float = 5.0, node: Named | None = None) -> None:
-        """Let writes wait, as `CLIENT PAUSE ... WRITE` does. Reads go on.
+        """Pause writes with `CLIENT PAUSE ... WRITE`; reads continue.
 
         Args:
-            seconds: How long, 30 at most.
-            node: The server. None means the master, or the first one.
+            seconds: The duration, at most 30.
+            node: The server. None means the master, or the first node.
 
         Raises:
-            DrillsOffError: Drills are not allowed.
-            ValueError: That is too long.
+            DrillsOffError: If drills are not allowed.
+            ValueError: If the duration is out of range.
         """
         if not 0 < seconds <= rules.PAUSE_SECONDS_MAX:
             raise ValueError(f"writes wait for {rules.PAUSE_SECONDS_MAX:g} seconds at most")
@@ -370,7 +371,7 @@ class AttachedLab:
         self._world.journal.event(name, "pause", f"writes wait for up to {seconds:g} s")
 
     def resume_writes(self, node: Named | None = None) -> None:
-        """End a pause early, as `CLIENT UNPAUSE` does: a drill, since it may be an operator's."""
+        """Send `CLIENT UNPAUSE`. This needs drills, since the pause may be an operator's."""
         name = self._backend.name_of(node)
         self._drill(f"CLIENT UNPAUSE at {name}")
         self._backend.observer(name).execute_command("CLIENT", "UNPAUSE")
@@ -383,7 +384,7 @@ class AttachedLab:
                 " drills=True"
             )
 
-    # -- names that only explain why they refuse ---------------------------------------------------
+    # -- unsupported operations, which raise an explanatory error ---------------------------------
 
     kill = power_off = restart = pause = resume = drift = jump = refuse
     cut = partition = delay = drop = heal = files = put_files = disk = refuse

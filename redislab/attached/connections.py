@@ -1,8 +1,9 @@
-"""Open connections to attached servers: one login, one TLS setup and one way to pick the endpoint.
+"""Open connections to attached servers, with shared authentication, TLS and endpoint selection.
 
-redis-py's blocking and asyncio clients, `cli` and the load generator all get theirs from a
-`Connector`. The password is put in by the connection, so no client or pool has it in its `repr`.
-A connection to a node verifies the server's identity before it carries a caller's first command.
+redis-py's blocking and asyncio clients, `cli` and the load generator all get their connections from
+a `Connector`. The connection adds the password itself, so it never appears in the `repr` of a
+client or pool. A connection to a node verifies the server's identity before it sends the caller's
+first command.
 """
 
 from __future__ import annotations
@@ -36,17 +37,17 @@ CONNECT_SECONDS = 10.0
 HIDDEN = "(hidden)"
 
 UNKNOWN_HOST = "unknown.invalid"
-"""Stands for a host that a cluster leaves out, since redis-py needs one. It is never looked up."""
+"""A placeholder for a host that a cluster omits, since redis-py needs one. Never resolved."""
 
 Route = Callable[[Address], Node | Endpoint]
-"""Turns the address that a client asks for into a node, or into an unverified endpoint."""
+"""Maps the address that a client requests to a node, or to an unverified endpoint."""
 
 
 class Connector:
-    """Makes connections with one TLS setup.
+    """A connection factory with one TLS configuration.
 
     Raises:
-        AddressError: A certificate or key cannot be loaded.
+        AddressError: If a certificate or key cannot be loaded.
     """
 
     def __init__(self, tls: Tls | None) -> None:
@@ -81,12 +82,13 @@ class Connector:
         return await _dial(endpoint, connect, CONNECT_SECONDS)
 
     def load_settings(self, access: Access, node: Node) -> dict[str, Any]:
-        """Return where and how the load generator connects; it runs in another process."""
+        """Return the connection settings for the load generator, which runs in another process."""
         endpoint = node.route()
         username, password = _login(access.username, access.password)
-        if node.server.version < (6,):  # which has no users
+        if node.server.version < (6,):  # before 6.0, there are no users
             username = access.username
-        # Spares the generator a lookup for each connection; of several it tries each itself.
+        # This saves a lookup per connection. If there are several addresses, the generator tries
+        # each.
         numbers = ip_addresses(endpoint.host, endpoint.port)
         return {
             "host": numbers[0] if len(numbers) == 1 else endpoint.host,
@@ -131,7 +133,7 @@ class NodeTalk(Talk):
         self._parser = ReplyParser()
         self._streams = await self._connector.open(self._target.endpoint)
         access = self._access
-        if words := _auth(access):  # if it is refused, the reply to the next command says so
+        if words := _auth(access):  # if it fails, the next command's reply shows that
             await self._request([word.encode() for word in words])
         steps = verification(self._target)
         try:
@@ -147,7 +149,7 @@ class NodeTalk(Talk):
             await self._require(("SELECT", str(access.db)))
 
     async def _require(self, words: Sequence[str]) -> str:
-        """Send a command without which the caller's would run in the wrong place."""
+        """Send a setup command and return its reply; raise ConnectionError if it fails."""
         reply = await self._request([word.encode() for word in words])
         text = _decoded(reply.text or b"")
         if reply.is_error:
@@ -177,7 +179,7 @@ def _has_other_login(access: Access, connection: Any) -> bool:
 
 
 def _name_the_host(redirect: AskError) -> None:
-    """Complete a MOVED or ASK that has only a port."""
+    """Add a placeholder host to a MOVED or ASK redirect that has only a port."""
     if not redirect.host:
         redirect.host, _ = redirect.node_addr = UNKNOWN_HOST, redirect.port
 

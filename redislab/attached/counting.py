@@ -1,4 +1,4 @@
-"""The numbers for `redislab.choosing` from what servers count themselves."""
+"""Derive the inputs for `redislab.choosing` from the servers' INFO statistics."""
 
 from __future__ import annotations
 
@@ -8,22 +8,22 @@ from typing import Any
 from redislab.server.facts import COMMANDS
 
 KEY_BYTES = 56
-"""What a key costs beside its name and its value (lesson 1.1)."""
+"""The memory overhead per key, excluding its name and value (lesson 1.1)."""
 
 
 def needs_of(
     before: Mapping[str, Mapping[str, Any]], after: Mapping[str, Mapping[str, Any]], seconds: float
 ) -> dict[str, float]:
-    """Data, reads and writes from two INFOs of each server.
+    """Compute data size, read rate and write rate from two INFO samples of each server.
 
     Args:
-        before: the fields of INFO of each server, by its name; empty for one that is silent.
-        after: the same, some time later.
-        seconds: between the two.
+        before: Each server's INFO fields, by name; empty if the server did not respond.
+        after: A later sample, in the same format.
+        seconds: The time between the samples.
 
     Returns:
-        `data_gb`, `reads` and `writes` a second, and `value_bytes`, the average size of a key with
-        its value, where there are keys. A replica's writes are its master's, and do not count.
+        `reads` and `writes` per second and, if there are keys, `data_gb` and `value_bytes` (the
+            average size of a key with its value). Replicated writes are not counted again.
     """
     reads = writes = keys = used = 0.0
     for name, now in after.items():
@@ -50,7 +50,7 @@ def needs_of(
 
 
 def _of_flag(flag: str, counts: Mapping[str, int]) -> int:
-    """How many calls were of commands that only read, or of those that write."""
+    """Return the total calls of the commands that have a flag, such as "readonly" or "write"."""
     total = 0
     for word, count in counts.items():
         fact = COMMANDS.get(word.encode())
@@ -60,7 +60,7 @@ def _of_flag(flag: str, counts: Mapping[str, int]) -> int:
 
 
 def _calls(info: Mapping[str, Any]) -> dict[str, int]:
-    """How often each command was called: "cmdstat_config|get" counts as config."""
+    """Return the call count of each command; "cmdstat_config|get" counts as config."""
     found: dict[str, int] = {}
     for field, each in info.items():
         if field.startswith("cmdstat_") and isinstance(each, Mapping):

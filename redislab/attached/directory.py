@@ -1,8 +1,8 @@
-"""Which servers belong to the lab, and where this machine reaches each of them.
+"""The directory of an attached lab's nodes, and the endpoints at which they are reachable.
 
-Servers announce the addresses that are valid in their own network. Through a tunnel or a mapped
-port, such an address leads nowhere, or to an unrelated server. So announced addresses are only keys
-into this directory, and connections go to the endpoint at which a node has proved its identity.
+Servers announce addresses that are valid in their own network. Through a tunnel or a mapped port,
+such an address leads nowhere, or to an unrelated server. So announced addresses are only keys into
+this directory, and connections go to the endpoint at which a node has proved its identity.
 """
 
 from __future__ import annotations
@@ -22,12 +22,12 @@ UNKNOWN = Server("Redis", (0,), (0,))
 
 @dataclass(frozen=True, slots=True)
 class Endpoint:
-    """Where to connect.
+    """An address to connect to, with its TLS server name.
 
     Attributes:
-        host: A name, or one of several IP addresses of a name.
+        host: A host name, or one of its IP addresses.
         port: The port.
-        name: The name that a TLS certificate must have.
+        name: The name that the TLS certificate must match.
     """
 
     host: str
@@ -36,7 +36,7 @@ class Endpoint:
 
     @classmethod
     def at(cls, address: Address) -> Endpoint:
-        """The endpoint for an address as it is."""
+        """Create an endpoint for an address, without resolving it."""
         return cls(*address, name=address[0])
 
     def __str__(self) -> str:
@@ -48,16 +48,16 @@ class Node:
     """One server or Sentinel, however many addresses it has.
 
     Attributes:
-        endpoint: Where it is reached; while it has a `problem`, where it was announced or last was.
+        endpoint: The verified endpoint; while it has a `problem`, the announced or last known one.
         is_sentinel: Whether it is a Sentinel.
         name: Its name in the lab, such as "redis-1".
-        id: What its peers know it by: a cluster node's ID, a Sentinel's ID, or else its run ID.
-        run_id: From its INFO.
-        is_given: Whether the endpoint came from the user.
+        id: The ID that its peers use: a cluster node ID, a Sentinel ID, or else its run ID.
+        run_id: The run ID from its INFO.
+        is_given: Whether the user supplied the endpoint.
         announced: The address that its peers use.
-        problem: Why the lab must not connect to it. Empty once it has proved its identity.
-        server: Which program it is.
-        evidence: What new connections recognize it by. None until it has proved its identity.
+        problem: The reason why the lab must not connect to it. Empty once it is verified.
+        server: Its implementation and version.
+        evidence: The data used to verify new connections. None until it is first verified.
     """
 
     endpoint: Endpoint
@@ -79,10 +79,10 @@ class Node:
 
 
 class Directory:
-    """The nodes of a lab. The lab's loop writes it, and any thread reads it.
+    """The nodes of a lab. Only the lab's loop writes to it, and any thread may read it.
 
     Attributes:
-        nodes: In the order in which they were found.
+        nodes: The nodes, in order of discovery.
         aliases: The nodes by their announced addresses.
         is_cluster: Whether they form a cluster.
     """
@@ -109,7 +109,7 @@ class Directory:
         return next((n for n in self.nodes if wanted and wanted in {n.id, n.run_id}), None)
 
     def announced_at(self, address: Address) -> Node | None:
-        """Return the node that servers mean by an address."""
+        """Return the node with an announced address, or None."""
         host, port = address[0], int(address[1])
         node = self.aliases.get((host, port))
         if node is None and self.is_cluster:
@@ -146,7 +146,7 @@ def endpoints_of(address: Address) -> list[Endpoint]:
 
 
 def ip_addresses(host: str, port: int) -> list[str]:
-    """Look a host up, IPv4 first. An unknown one has none, and connecting reports that."""
+    """Resolve a host, IPv4 first. Return [] for an unknown host; connecting reports the error."""
     try:
         rows = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
     except (OSError, UnicodeError):

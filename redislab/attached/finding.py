@@ -26,9 +26,9 @@ from redislab.labs.clusterstate import Sight, read_sights
 from redislab.worlds.base import Address
 
 RETRY_SECONDS = 2.0
-"""Between two attempts at an address where nothing answers."""
+"""The interval between attempts at an address where nothing answers."""
 RETRY_DENIED_SECONDS = 30.0
-"""The same where another server answers, or the login is refused."""
+"""The interval between attempts if a different server answers, or the login is refused."""
 
 NOT_FOLLOWED = "was announced, and the lab was attached with follow=False"
 
@@ -40,12 +40,12 @@ class NoAnswerError(ConnectionError):
 
 
 class Finder(ABC):
-    """Finds the nodes of one kind of deployment, again and again.
+    """The base class that repeatedly discovers the nodes of one kind of deployment.
 
     Args:
-        world: Whose directory it fills.
-        prober: Sends the questions.
-        given: What answered at each endpoint that the user gave.
+        world: The world whose directory it fills.
+        prober: Sends the queries.
+        given: The probe result for each endpoint that the user supplied.
         follow: Whether it may connect to announced addresses.
     """
 
@@ -70,13 +70,13 @@ class Finder(ABC):
         return given | self._abandoned | self._outside | nodes
 
     async def look(self) -> Topology:
-        """Ask who is there now.
+        """Query the nodes and return the current topology.
 
         Raises:
-            NoAnswerError: None of the nodes answers.
-            LookupError: The Sentinels watch no such master, or several; or, at the first look, the
-                given servers are unrelated.
-            redis.ResponseError: A command is forbidden.
+            NoAnswerError: If no node answers.
+            LookupError: If the Sentinels monitor no such master, or several; or, on the first call,
+                if the given servers are unrelated.
+            redis.ResponseError: If a command is forbidden.
         """
         if self._last:
             await asyncio.gather(*(self._retry_given(each) for each in self._given))
@@ -149,7 +149,7 @@ class Finder(ABC):
         return node
 
     def _record(self, node: Node, found: Identity) -> None:
-        """Note which process a node is now, so that new connections can recognize it."""
+        """Record a node's current process, so that new connections can verify it."""
         info, old = as_text(found.info), node.evidence
         offset = int(info.get("master_repl_offset", 0))
         if old is not None and old.info.get("master_replid") == info.get("master_replid"):
@@ -175,7 +175,7 @@ class Finder(ABC):
         given = next((each for each in self._answering if node_id and each.id == node_id), None)
         if given is not None and (node is None or not node.is_given):
             found: Probed = given
-            if self._last:  # the address may have changed hands since
+            if self._last:  # another server may have taken over the address
                 found = await self._verify(given.endpoint, node_id, is_sentinel=is_sentinel)
             if isinstance(found, Identity):
                 node = self._admit(found, node)
@@ -218,7 +218,7 @@ class Finder(ABC):
 
 
 class ReplicationFinder(Finder):
-    """One server, or a master and its replicas. They are recognized by their replication ID.
+    """Discovers one server, or a master and its replicas, by their replication ID.
 
     Attributes:
         has_peers: Whether any of them has announced another server.
@@ -269,7 +269,7 @@ class ReplicationFinder(Finder):
         return answers
 
     async def _ask_members(self) -> dict[Node, Identity]:
-        """Ask every node. One with a new run ID needs evidence of its own, or a peer's."""
+        """Query every node. A new run ID must be backed by the node's own INFO or by a peer's."""
         nodes, access = list(self._members.nodes), self._world.access
         for node in nodes:
             if node.problem and node not in self._replaced:  # a new connection has noticed it
@@ -290,7 +290,7 @@ class ReplicationFinder(Finder):
         return answers
 
     def _missing(self, answers: Mapping[Node, Identity]) -> dict[Endpoint, str]:
-        """Announced endpoints that the known nodes do not account for, with the ID to expect."""
+        """Return the announced endpoints that match no known node, with the ID to expect."""
         wanted = {}
         masters = [_master_of(node, answers) for node in answers]
         for node, each in answers.items():
@@ -317,11 +317,11 @@ class ReplicationFinder(Finder):
 
 
 class SentinelFinder(Finder):
-    """A master, its replicas and their Sentinels, as one Sentinel lists them with their run IDs.
+    """Discovers a master, its replicas and their Sentinels from one Sentinel's run ID lists.
 
     Attributes:
-        service: The name of the master; empty until the first look if it is the only one.
-        watches_others: Whether the Sentinels watch other masters, too.
+        service: The master's name. If omitted, the first discovery fills in the only master.
+        watches_others: Whether the Sentinels also monitor other masters.
     """
 
     kind = "sentinel"
@@ -341,7 +341,7 @@ class SentinelFinder(Finder):
         ]
         master = await self._locate(row["runid"], [_where(row)])
         stream = ""
-        if not self._last and not master.problem:  # for replicas that no Sentinel has asked yet
+        if not self._last and not master.problem:  # for replicas that no Sentinel has queried yet
             found = await self._prober.identify(master.endpoint, self._world.access)
             stream = found.replication_id if isinstance(found, Identity) else ""
         nodes = await asyncio.gather(
@@ -384,7 +384,7 @@ class SentinelFinder(Finder):
 
 
 class ClusterFinder(Finder):
-    """The nodes of a cluster, as one of them lists them with their node IDs."""
+    """Discovers the nodes of a cluster from one node's CLUSTER NODES."""
 
     kind = "cluster"
 
@@ -440,7 +440,7 @@ def _silence(nodes: Sequence[Node]) -> str:
 
 
 def _upstream(server: Identity) -> Address | None:
-    """The address that a replica announces for its master."""
+    """Return the address that a replica announces for its master, or None for a master."""
     info = server.info
     if info.get("role") != "slave":
         return None
@@ -448,7 +448,7 @@ def _upstream(server: Identity) -> Address | None:
 
 
 def _replicas(server: Identity) -> list[tuple[Address, str]]:
-    """The addresses that a server announces for its replicas, each with its state."""
+    """Return the addresses that a server announces for its replicas, each with its state."""
     info = server.info
     rows = [info.get(f"slave{place}") for place in range(int(info.get("connected_slaves", 0)))]
     return [

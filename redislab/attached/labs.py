@@ -1,4 +1,4 @@
-"""`attach`, and what each kind of attached lab offers beyond `AttachedLab`."""
+"""The `attach` function, and the attached lab classes for each kind of deployment."""
 
 from __future__ import annotations
 
@@ -44,31 +44,31 @@ __all__ = [
 
 
 class AttachedServer(AttachedLab):
-    """One server that runs elsewhere."""
+    """A lab attached to a single existing server."""
 
     node = Offered[NodeHandle]()
 
     def writer(self, *, rate: float = 10.0) -> FixedWriter:
-        """Start a client that writes numbered keys, and records what became of each write."""
+        """Start a client that writes numbered keys and records the outcome of each write."""
         self._check_rate(rate)
         return self._fixed_writer(self.node, rate)
 
     def view(self, _name: str = "") -> Any:
-        """A picture of the server. It is live in a notebook, and a recording on a page."""
+        """Return a view of the server, which is live in a notebook and a recording on a page."""
         from redislab.attached.views import server_view
 
         return server_view(self)
 
 
 class AttachedReplicas(AttachedLab):
-    """A master with replicas that run elsewhere."""
+    """A lab attached to an existing master and its replicas."""
 
     master = Offered[NodeHandle]()
     replicas = Offered[list[NodeHandle]]()
     router = Call[Any]()
 
     def writer(self, *, rate: float = 10.0) -> FixedWriter:
-        """Start a client that writes numbered keys to the present master, and stays with it."""
+        """Start a client that writes numbered keys to the current master, and never switches."""
         self._check_rate(rate)
         return self._fixed_writer(self.master, rate)
 
@@ -80,7 +80,7 @@ class AttachedReplicas(AttachedLab):
             return {name: future.result() for name, future in running.items()}
 
     def view(self, name: str = "topology") -> Any:
-        """A picture of the servers: "topology" or "backlog"."""
+        """Return a view of the servers: "topology" or "backlog"."""
         from redislab.attached.views import replicas_view
 
         return replicas_view(self, name)
@@ -92,7 +92,7 @@ class AttachedReplicas(AttachedLab):
 
 
 class _AttachedFailover(AttachedLab):
-    """What Sentinels and clusters share: writers that follow a failover."""
+    """The base class of Sentinel and cluster labs, whose writers follow a failover."""
 
     ask = Call[Any]()
     told = Call[list[Event]]()
@@ -102,7 +102,7 @@ class _AttachedFailover(AttachedLab):
     writer_of = Call[Any]()
 
     def writer(self, *, rate: float = 10.0, **options: Any) -> Any:
-        """Start a client that writes numbered keys, and records what became of each write.
+        """Start a client that writes numbered keys and records the outcome of each write.
 
         Args:
             rate: Writes per second. More than 1,000 need drills.
@@ -115,7 +115,7 @@ class _AttachedFailover(AttachedLab):
 
 
 class AttachedSentinels(_AttachedFailover):
-    """A master with replicas and Sentinels that run elsewhere."""
+    """A lab attached to an existing master with its replicas and Sentinels."""
 
     _backend: SentinelsBackend
 
@@ -129,19 +129,19 @@ class AttachedSentinels(_AttachedFailover):
     sentinel_client = Call[redis.Redis]()
 
     def failover(self, sentinel: Named | None = None) -> None:
-        """Ask a Sentinel for a failover, as `SENTINEL FAILOVER` does: a drill."""
+        """Send `SENTINEL FAILOVER` to a Sentinel. Needs drills."""
         self._drill("SENTINEL FAILOVER")
         self._backend.failover(sentinel)
 
     def view(self, _name: str = "") -> Any:
-        """A picture of the servers and of what each Sentinel thinks."""
+        """Return a view of the servers and of each Sentinel's state."""
         from redislab.attached.views import sentinels_view
 
         return sentinels_view(self)
 
 
 class AttachedCluster(_AttachedFailover):
-    """A cluster whose nodes run elsewhere."""
+    """A lab attached to an existing cluster."""
 
     _backend: ClusterBackend
 
@@ -153,11 +153,11 @@ class AttachedCluster(_AttachedFailover):
     slot_client = Call[Any]()
 
     def tell(self, node: Named, *words: Any) -> Any:
-        """Send a CLUSTER command to a node, such as `lab.tell("redis-1", "MYID")`.
+        """Send a CLUSTER command to a node, such as `lab.cluster_command("redis-1", "MYID")`.
 
         Raises:
-            DrillsOffError: It is not one of the read-only commands, and drills are not allowed.
-            redis.RedisError: The node refuses, or does not answer.
+            DrillsOffError: If the command is not read-only, and drills are not allowed.
+            redis.RedisError: If the node returns an error or does not answer.
         """
         command = rules.command_word(words[0]) if words else ""
         if command not in rules.READ_ONLY_CLUSTER_COMMANDS:
@@ -165,19 +165,19 @@ class AttachedCluster(_AttachedFailover):
         return self._backend.tell(node, *words)
 
     def failover(self, replica: Named, how: str = "") -> None:
-        """Let a replica take its master's place, as `CLUSTER FAILOVER` does: a drill."""
+        """Promote a replica with `CLUSTER FAILOVER`. Needs drills."""
         self._drill("CLUSTER FAILOVER")
         self._backend.failover(replica, how)
 
     def view(self, _name: str = "") -> Any:
-        """A picture of the cluster: who serves which slots."""
+        """Return a view of the cluster and its slot assignment."""
         from redislab.attached.views import cluster_view
 
         return cluster_view(self)
 
     def _key_at(self, node: str, name: str) -> str:
         slots = self.ask().claims().get(node)
-        self._node(node).route()  # says why, if it is unreachable
+        self._node(node).route()  # raises with the reason if it is unreachable
         if not slots:
             raise refusal(ValueError(f"{node} serves no slots: measure a master"))
         keys = (f"{self.keys_prefix}{name}:{{{number}}}" for number in range(1_000_000))
@@ -200,37 +200,38 @@ def attach(
     follow: bool = True,
     **tls: Any,
 ) -> AttachedLab:
-    """Make a lab of servers that run already, here or elsewhere.
+    """Create a lab from servers that are already running, locally or remotely.
 
         lab = attach("redis://user:password@redis.example.com:6379")
         lab.view()
 
-    It finds out who else is there: the replicas of a master, the nodes of a cluster, and all of
-    them behind a Sentinel. **It logs in at the addresses that your servers announce**, unless you
-    say `follow=False`. It writes nothing unless you ask for it, and then only keys that begin with
+    It discovers the rest of the deployment: a master's replicas, a cluster's nodes, or the servers
+    behind a Sentinel. **It logs in at the addresses that your servers announce**, unless you pass
+    `follow=False`. It writes nothing unless you ask it to, and then only keys that begin with
     `lab.keys_prefix` and expire within an hour.
 
     Args:
-        addresses: One server is enough. A server is always reached at the address that you give
-            for it, so list every tunnel or mapped port. "rediss://" is for TLS.
-        username: Of the servers, in place of that in the address.
-        password: Of the servers, in place of that in the address.
-        sentinel_username: Of the Sentinels, if it is another one.
-        sentinel_password: Of the Sentinels, if it is another one.
-        service: The name of the master, where the Sentinels watch several.
-        drills: Allows what users may notice: a failover, paused writes, a heavy load. A failover
-            loses the writes that no replica has yet.
-        follow: False connects to the given addresses only.
-        tls: redis-py's options, such as `ssl_ca_certs="ca.crt"`.
+        addresses: One server is enough. A server is always reached at the address that you give for
+            it, so list every tunnel or mapped port. Use "rediss://" for TLS.
+        username: The servers' user name, which overrides the one in the address.
+        password: The servers' password, which overrides the one in the address.
+        sentinel_username: The Sentinels' user name, if different.
+        sentinel_password: The Sentinels' password, if different.
+        service: The master's name, if the Sentinels monitor several.
+        drills: Allow operations that users may notice: a failover, paused writes, a heavy load. A
+            failover loses the writes that have not reached a replica.
+        follow: If False, connect only to the given addresses.
+        tls: redis-py's TLS options, such as `ssl_ca_certs="ca.crt"`.
 
     Returns:
         An `AttachedServer`, `AttachedReplicas`, `AttachedSentinels` or `AttachedCluster`. Its
-        `unreachable` names the addresses that it cannot use.
+            `unreachable` lists the addresses that it cannot use.
 
     Raises:
-        ConnectionError: No server answers, or it does not let you in. The message says why.
-        LookupError: The Sentinels watch no such master, or several; or the servers are unrelated.
-        ValueError: An address is malformed.
+        ConnectionError: If no server answers or accepts the login. The message explains why.
+        LookupError: If the Sentinels monitor no such master, or several; or if the servers are
+            unrelated.
+        ValueError: If an address is malformed.
     """
     for name, value in (("drills", drills), ("follow", follow)):
         if isinstance(cast("object", value), str):  # "false" from the environment would be true

@@ -1,4 +1,4 @@
-"""Declare, name by name, what an attached lab passes on to its private backend."""
+"""Descriptors that forward individual attributes of an attached lab to its private backend."""
 
 from __future__ import annotations
 
@@ -9,10 +9,10 @@ T = TypeVar("T")
 
 
 class Offered(Generic[T]):
-    """An attribute of `_backend` that its owner offers under the same name.
+    """A descriptor that forwards to the attribute of the same name on `_backend`.
 
     Args:
-        settable: Whether it can be assigned to.
+        settable: Whether assignment is allowed.
     """
 
     def __init__(self, *, settable: bool = False) -> None:
@@ -31,4 +31,4 @@ class Offered(Generic[T]):
 
 
 Call = Offered[Callable[..., T]]
-"""An offered method, by what it returns."""
+"""A delegated method, parameterized by its return type."""

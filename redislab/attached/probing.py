@@ -1,4 +1,4 @@
-"""Ask an endpoint which server it is, and explain why it does not answer."""
+"""Identify the server at an endpoint, or explain why that failed."""
 
 from __future__ import annotations
 
@@ -26,14 +26,14 @@ ANSWER_SECONDS = 2.0
 
 @dataclass(frozen=True, slots=True)
 class Identity:
-    """What answered at an endpoint. Managed services leave out many fields of INFO.
+    """The identity of the server at an endpoint. Managed services omit many INFO fields.
 
     Attributes:
-        endpoint: Where it answered.
-        kind: What it is part of. A cluster node that refuses CLUSTER NODES counts as "servers".
-        id: What its peers know it by; see `Node`.
-        info: Its INFO.
-        asked_at: When the question was sent, by the wall clock.
+        endpoint: The endpoint that answered.
+        kind: Its kind of deployment. A cluster node that refuses CLUSTER NODES is "servers".
+        id: The ID that its peers use; see `Node`.
+        info: Its INFO fields.
+        asked_at: The wall-clock time at which the query was sent.
     """
 
     endpoint: Endpoint
@@ -44,20 +44,20 @@ class Identity:
 
     @property
     def run_id(self) -> str:
-        """The ID of the process. Without one, the name that it was reached by has to do."""
+        """The process's run ID, or the endpoint's name and port if INFO has none."""
         return str(self.info.get("run_id") or f"{self.endpoint.name}:{self.endpoint.port}")
 
     @property
     def replication_id(self) -> str:
-        """The ID that a master shares with its replicas, or empty.
+        """The replication ID that a master shares with its replicas, or "".
 
-        The second ID does not count: a former replica keeps it after it was split off for good.
+        The secondary ID is ignored, because a former replica keeps it after it has been detached.
         """
         return str(self.info.get("master_replid") or "")
 
     @property
     def server(self) -> Server:
-        """Which program it is."""
+        """The server's implementation and version."""
         info = self.info
         name = "Valkey" if "valkey_version" in info else "Redis"
         version = info.get("redis_version", "")
@@ -70,7 +70,7 @@ class Identity:
 
 @dataclass(frozen=True, slots=True)
 class Failure:
-    """Why an endpoint cannot be used.
+    """The reason why an endpoint cannot be used.
 
     Attributes:
         reason: A sentence that begins with the address.
@@ -82,19 +82,19 @@ class Failure:
 
 
 class Prober:
-    """Sends the lab's own questions, over one connection per endpoint and login."""
+    """Sends the lab's discovery queries, over one connection per endpoint and login."""
 
     def __init__(self, world: OutsideWorld) -> None:
         self._world = world
         self._clients: dict[tuple[Endpoint | Node, Access], redis.asyncio.Redis] = {}
 
     async def identify(self, endpoint: Endpoint, access: Access) -> Identity | Failure:
-        """Ask who is at an endpoint."""
+        """Identify the server at an endpoint."""
         asked_at = time.time()
         try:
             info = await self.ask(endpoint, access, "INFO")
             mode = mode_of(info)
-            # Either question may be forbidden, and the lab works with what it has.
+            # Either query may be forbidden; the lab then works without it.
             with suppress(redis.ResponseError):
                 if mode == "cluster":
                     nodes = await self.ask(endpoint, access, "CLUSTER", "NODES")
@@ -111,10 +111,10 @@ class Prober:
         return Identity(endpoint, "servers", str(info.get("run_id", "")), info, asked_at)
 
     async def introduce(self, endpoint: Endpoint) -> Identity | Failure:
-        """Identify an endpoint that the user gave, which may be a server or a Sentinel.
+        """Identify a user-supplied endpoint, which may be a server or a Sentinel.
 
-        Sentinels may want their own login, the servers' login, or none. The one that they accept is
-        kept for all of them.
+        Sentinels may need their own login, the servers' login, or none. The login that works is
+        then used for all Sentinels.
         """
         world = self._world
         first = await self.identify(endpoint, world.access)
@@ -135,7 +135,7 @@ class Prober:
             return await client.execute_command(*words)
         except (redis.RedisError, OSError):
             raise
-        # A connection that breaks in redis-py's hands may end in any exception.
+        # redis-py may raise any exception when a connection breaks.
         except Exception as failure:
             raise redis.ConnectionError(str(failure)) from failure
 
@@ -147,7 +147,7 @@ class Prober:
                     await client.connection_pool.disconnect(inuse_connections=False)
 
     def client(self, target: Endpoint | Node, access: Access) -> redis.asyncio.Redis:
-        """Return a client that selects no database. That of a node verifies its connections."""
+        """Return a client that selects no database. A node's client verifies its connections."""
         client = self._clients.get((target, access))
         if client is None:
             endpoint = target.endpoint if isinstance(target, Node) else target
@@ -172,7 +172,7 @@ def mode_of(info: Mapping[str, Any]) -> str:
 
 
 def _explain(failure: Exception, access: Access) -> str:
-    """Say what keeps the lab out, and what to do about it."""
+    """Explain a connection failure and how to fix it."""
     text = str(failure)
     if isinstance(failure, redis.AuthenticationError) or text.startswith("NOAUTH"):
         if access.password is None:

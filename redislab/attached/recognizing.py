@@ -1,8 +1,8 @@
-"""Decide whether the server on a new connection is still the one that the lab has verified.
+"""Verify that the server on a new connection is still the one that the lab identified.
 
-A tunnel or a DNS name can be pointed elsewhere at any time, so an address proves nothing. The same
-run ID settles the question. A new one may be a restart, a failover or an unrelated server, and
-`Evidence` holds what tells them apart.
+A tunnel or a DNS name can be repointed at any time, so an address proves nothing. An unchanged run
+ID is proof. A new run ID may mean a restart, a failover or an unrelated server, and `Evidence`
+holds the data that distinguishes them.
 """
 
 from __future__ import annotations
@@ -21,19 +21,19 @@ Kind = Literal["servers", "sentinel", "cluster"]
 
 
 class UnverifiedError(redis.ConnectionError):
-    """A server answers, but it has not proved to be the expected one."""
+    """A server answers, but could not be verified as the expected one."""
 
 
 @dataclass(frozen=True, slots=True)
 class Evidence:
-    """What the lab knows about the process that it last verified as a node.
+    """The data recorded about the process that was last verified as a node.
 
     Attributes:
-        kind: What it is part of.
-        info: Its INFO.
-        alive_at: When it was last known to run, by the wall clock, which counts a laptop's sleep.
+        kind: Its kind of deployment.
+        info: Its INFO fields.
+        alive_at: When it was last known to run, on the wall clock, which includes system sleep.
         first_offset: Its replication offset when the lab first saw its replication ID.
-        needs_peer: Whether a successor counts only once a peer shares its replication ID.
+        needs_peer: Whether a successor is accepted only if a peer shares its replication ID.
     """
 
     kind: Kind
@@ -43,7 +43,7 @@ class Evidence:
     needs_peer: bool
 
     def accepts(self, info: Mapping[str, Any]) -> bool:
-        """Whether an INFO is from this process, or from one that has rightly taken its place."""
+        """Return whether an INFO is from this process or from a legitimate successor."""
         if info.get("run_id") == self.info.get("run_id"):
             return True
         if self.kind == "cluster":  # only the node ID counts, and INFO does not have it
@@ -54,7 +54,7 @@ class Evidence:
         return not self.needs_peer and (self._is_restart(info) or self._is_promotion(info))
 
     def _is_restart(self, info: Mapping[str, Any]) -> bool:
-        """A restarted server listens on the same port, and never ran beside its predecessor."""
+        """Detect a restart: the same port, and no overlap with the previous process's uptime."""
         if any(info.get(it) != self.info.get(it) for it in ("tcp_port", "redis_mode")):
             return False
         # The uptime is the difference of two times that were both cut to whole seconds.
@@ -63,7 +63,7 @@ class Evidence:
         return least_age <= time.time() - self.alive_at
 
     def _is_promotion(self, info: Mapping[str, Any]) -> bool:
-        """A promoted replica keeps the old ID. So does an old copy, but it split off earlier."""
+        """Detect a promoted replica. An old copy has the same second ID but split off earlier."""
         stream = self.info.get("master_replid")
         split_at = int(info.get("second_repl_offset", -1))
         return (
@@ -72,10 +72,11 @@ class Evidence:
 
 
 def verification(node: Node) -> Generator[tuple[str, ...], str, None]:
-    """Yield commands for a connection that has logged in, and take the text of each reply.
+    """Yield the commands that verify an authenticated connection, and receive each reply's text.
 
     Raises:
-        UnverifiedError: It is another server. The node gets a `problem` until it is verified again.
+        UnverifiedError: If it is a different server. The node gets a `problem` until it is verified
+            again.
     """
     info = _fields((yield ("INFO",)))
     known = node.evidence
@@ -94,7 +95,7 @@ def verification(node: Node) -> Generator[tuple[str, ...], str, None]:
 
 
 def refused_check(node: Node, reply: object) -> UnverifiedError:
-    """Return the error for a server that answers a question of `verification` with an error."""
+    """Return the exception for a server that replies to a `verification` command with an error."""
     return UnverifiedError(f"cannot verify that {node.endpoint} is still {node.name}: {reply}")
 
 

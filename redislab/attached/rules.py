@@ -1,4 +1,4 @@
-"""What an attached lab may send without `drills=True`. Whatever is not listed here is a drill."""
+"""The operations that an attached lab allows without `drills=True`. All others need drills."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from redislab.worlds.base import WorldError
 
 PAUSE_SECONDS_MAX = 30.0
 WRITE_RATE_MAX = 1000.0
-"""Writes a second. Each one is a key that stays for an hour."""
+"""The most writes per second without drills. Each write creates a key that lives for an hour."""
 
 READ_ONLY_CLUSTER_COMMANDS = frozenset(
     {
@@ -34,11 +34,11 @@ _RISKY_READS = (b"lolwut", b"pfcount", b"touch")
 
 
 class DrillsOffError(WorldError):
-    """What was asked for would be noticed by users, and drills are not allowed."""
+    """An operation could affect users, and the lab was not attached with `drills=True`."""
 
 
 def command_word(word: object) -> str:
-    """Return a word of a command in capitals."""
+    """Return a command word as an uppercase string."""
     return (word.decode(errors="replace") if isinstance(word, bytes) else str(word)).upper()
 
 

@@ -1,4 +1,4 @@
-"""The roles of a lab's nodes at one moment, and the events between two such moments."""
+"""A snapshot of the roles of a lab's nodes, and the events between two snapshots."""
 
 from __future__ import annotations
 
@@ -10,13 +10,13 @@ from redislab.attached.directory import Node
 
 @dataclass(frozen=True, slots=True)
 class Member:
-    """A node as it, or its peers, describe it.
+    """A node's role and health, as reported by the node or its peers.
 
     Attributes:
         role: "master", "replica" or "sentinel"; empty while it does not answer.
         follows: A replica's master: the node, or its address if it is not in the lab.
-        trouble: "", "silent", or what its peers say: "fail?", "fail", "s_down", "o_down".
-        slots: How many slots of a cluster it serves.
+        trouble: "", "silent", or a flag from its peers: "fail?", "fail", "s_down", "o_down".
+        slots: The number of cluster slots that it serves.
     """
 
     role: str = ""
@@ -26,11 +26,11 @@ class Member:
 
 
 Topology = Mapping[Node, Member]
-"""All nodes that belong together, masters first."""
+"""All nodes of a deployment, masters first."""
 
 
 def changes(before: Topology, now: Topology) -> list[tuple[Node, str, str]]:
-    """List what has happened: the node, the kind of event, and its detail."""
+    """Return the differences between two topologies as (node, kind, detail) events."""
     events = []
     for node, each in now.items():
         old = before.get(node)
@@ -51,7 +51,7 @@ def changes(before: Topology, now: Topology) -> list[tuple[Node, str, str]]:
 
 
 def with_memory(before: Topology, now: Topology) -> Topology:
-    """Let nodes that are silent or no longer listed keep their last role."""
+    """Return `now`, with the previous role of each node that is silent or no longer listed."""
     members = dict(now)
     for node, old in before.items():
         each = members.get(node)

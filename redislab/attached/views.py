@@ -1,8 +1,7 @@
-"""The views of the book on servers that run elsewhere.
+"""The book's views, adapted for attached labs.
 
-They draw the same pictures. The buttons that would harm are gone, and a picture is taken when
-something has happened, or now and then: as seldom as it takes to cost at most a few thousandths of
-a processor.
+They draw the same pictures, without the destructive buttons. They sample after each change, and
+otherwise rarely enough to use at most a few tenths of a percent of one CPU.
 """
 
 from __future__ import annotations
@@ -32,32 +31,32 @@ if TYPE_CHECKING:
 
 LOOK_SECONDS = 0.25
 REST_SHARE = 0.004
-"""Of a processor, while nothing happens."""
+"""The fraction of a CPU that sampling may use while nothing changes."""
 BUSY_SHARE = 0.1
-"""Of a processor, for some seconds after something has happened."""
+"""The fraction of a CPU that sampling may use for `BUSY_SECONDS` after a change."""
 BUSY_SECONDS = 20.0
 
 
 def rest_after(cost_s: float, quiet_s: float) -> float:
-    """How long to wait after a picture, in seconds.
+    """Return the seconds to wait after a sample.
 
     Args:
-        cost_s: the processor time that it took.
-        quiet_s: how long nothing has happened.
+        cost_s: The CPU time that the sample took.
+        quiet_s: The time since the last change.
     """
     return cost_s / (BUSY_SHARE if quiet_s < BUSY_SECONDS else REST_SHARE)
 
 
 def keep_sampling(lab: Any, sample: Callable[[], None], closed: Flag) -> None:
-    """Take pictures until a view or its lab is closed, as often as they are worth their cost.
+    """Sample until the view or its lab is closed, within the CPU budget.
 
     Args:
-        lab: which one; `changed` tells of what has happened, `is_writing` of what goes on.
-        sample: takes a picture.
-        closed: whether the view is.
+        lab: The lab; its `changed` and `is_writing` signal activity.
+        sample: Records one frame.
+        closed: Set when the view is closed.
     """
     seen, due = lab.changed, 0.0
-    happened = time.monotonic()  # somebody begins to look
+    happened = time.monotonic()  # opening the view counts as activity
     while not closed.wait(LOOK_SECONDS) and not lab.closed:
         now = time.monotonic()
         if lab.changed != seen:
@@ -74,10 +73,10 @@ def keep_sampling(lab: Any, sample: Callable[[], None], closed: Flag) -> None:
 
 
 class _Calm(LabView):
-    """Buttons that harm nobody, and with drills those that do it as the servers offer it."""
+    """A view with only safe buttons, plus, with drills, actions that the servers support."""
 
     def rows(self) -> list[list[Control]]:
-        """A client that writes; with drills, a failover and paused writes."""
+        """Return the controls: a writer and, with drills, failover and pausing writes."""
         watch: Any = self.watch
         lab: Any = watch.lab
         clients = [self.button("start a client", lab.writer, "one that writes, 10 times a second")]
@@ -101,7 +100,7 @@ class _Calm(LabView):
 
 
 class _ServerWatch(ServerWatch):
-    write_keys = refuse  # they would be no keys of the lab
+    write_keys = refuse  # it would write keys outside the lab's prefix
 
 
 class _ReplicasWatch(ReplicationWatch):
@@ -110,7 +109,7 @@ class _ReplicasWatch(ReplicationWatch):
 
 class _SentinelWatch(SentinelWatch):
     def sample(self) -> None:
-        """Record a frame, with the Sentinels' word for the role of a server that is not asked."""
+        """Record a frame, using the Sentinels' report for servers that are not polled."""
         lab: Any = self.lab
         with self._lock:
             for node, member in lab._watcher.topology.items():
@@ -121,32 +120,32 @@ class _SentinelWatch(SentinelWatch):
 
 
 class AttachedClusterView(_Calm, ClusterView):
-    """The map of slots, and the nodes that serve them."""
+    """A view of an attached cluster's slot map and nodes."""
 
 
 class AttachedSentinelView(_Calm, SentinelView):
-    """Servers, Sentinels, and what happened on one time axis."""
+    """A view of attached servers and Sentinels, with their events on a timeline."""
 
     watched_by = _SentinelWatch
 
 
 class AttachedTopologyView(_Calm, TopologyView):
-    """Who follows whom, and how far behind."""
+    """A view of the replication topology and lag of attached servers."""
 
     watched_by = _ReplicasWatch
 
 
 class AttachedBacklogView(_Calm, BacklogView):
-    """The backlog as a ring, with everyone's place on it."""
+    """A view of the replication backlog as a ring, with each server's offset."""
 
     watched_by = _ReplicasWatch
 
 
 class AttachedServerView(ServerView):
-    """Clients, keys, memory and speed of one server."""
+    """A view of one attached server's clients, keys, memory and throughput."""
 
     def rows(self) -> list[list[Control]]:
-        """A client that writes."""
+        """Return the controls: a button that starts a writer."""
         hint = "one that writes, 10 times a second"
         return [[self.button("start a client", self.watch.lab.writer, hint)]]
 
@@ -155,12 +154,12 @@ class AttachedServerView(ServerView):
 
 
 def server_view(lab: AttachedServer) -> ServerView:
-    """The view of one server."""
+    """Return the view of a single server."""
     return AttachedServerView(_ServerWatch(lab), background=True)
 
 
 def replicas_view(lab: AttachedReplicas, kind: str) -> LabView:
-    """A view of a master and its replicas; raises ValueError for one that there is not."""
+    """Return a view of a master and its replicas; raise ValueError for an unknown kind."""
     kinds = {"topology": AttachedTopologyView, "backlog": AttachedBacklogView}
     if kind not in kinds:
         raise ValueError(f"there are the views {', '.join(kinds)}, not {kind!r}")
@@ -168,10 +167,10 @@ def replicas_view(lab: AttachedReplicas, kind: str) -> LabView:
 
 
 def sentinels_view(lab: AttachedSentinels) -> SentinelView:
-    """The view of servers behind Sentinels."""
+    """Return the view of servers behind Sentinels."""
     return AttachedSentinelView.of(lab)
 
 
 def cluster_view(lab: AttachedCluster) -> ClusterView:
-    """The view of a cluster."""
+    """Return the view of a cluster."""
     return AttachedClusterView.of(lab)

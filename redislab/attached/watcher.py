@@ -1,8 +1,8 @@
-"""Look at the deployment once a second, and listen to what the Sentinels publish.
+"""Poll an attached deployment once a second, and subscribe to its Sentinels' events.
 
-Both are tasks on the world's own thread. A look costs a few questions to one server, or one to each
-of a handful. So a hundred nodes at rest cost next to nothing, and a view need not ask them all to
-know that nothing has happened.
+Both run as tasks on the world's thread. A poll costs a few queries to one server, or one query to
+each of a handful. So a hundred idle nodes cost almost nothing, and a view does not have to query
+them all to know that nothing has changed.
 """
 
 from __future__ import annotations
@@ -38,15 +38,15 @@ _ELECTION_EVENTS = ("+new-epoch", "+vote-for-leader")
 
 
 class Watcher:
-    """Knows who is there now.
+    """Tracks the current topology of an attached deployment.
 
     Attributes:
-        world: Whose nodes they are.
-        finder: For this kind of deployment; set by `begin`.
-        topology: As of the last look.
-        changed: How often something has happened.
+        world: The world that the nodes belong to.
+        finder: The finder for this kind of deployment; set by `start`.
+        topology: The topology from the last poll.
+        changed: A counter that increases on each observed change.
         unreachable: The addresses that the lab does not use, each with the reason.
-        votes: Whom each Sentinel has voted for since the lab began: the ID and the epoch.
+        votes: Each Sentinel's latest vote since the lab began, as (leader ID, epoch).
     """
 
     finder: Finder
@@ -61,12 +61,12 @@ class Watcher:
         self._tasks: set[asyncio.Task[None]] = set()
 
     async def begin(self, endpoints: Sequence[Endpoint], service: str, *, follow: bool) -> None:
-        """Find all nodes, and keep looking.
+        """Discover all nodes, and start polling.
 
         Raises:
-            ConnectionError: No server answers, or none lets the lab in. The message says why.
-            LookupError: The Sentinels watch no such master, or the servers are unrelated.
-            AddressError: The servers do not have the database.
+            ConnectionError: If no server answers or accepts the login. The message explains why.
+            LookupError: If the Sentinels monitor no such master, or the servers are unrelated.
+            AddressError: If the database does not exist on the servers.
         """
         given = await self._introduce(endpoints)
         kinds = {each.kind for each in given.values() if isinstance(each, Identity)}
@@ -90,7 +90,7 @@ class Watcher:
         self._start(self._keep_looking())
 
     def member(self, name: str) -> Member:
-        """Return a node's role as of the last look."""
+        """Return a node's role as of the last poll."""
         return self.topology.get(self.world.members.named(name), Member(trouble="silent"))
 
     async def _introduce(self, endpoints: Sequence[Endpoint]) -> dict[Endpoint, Probed]:
@@ -125,16 +125,16 @@ class Watcher:
         missing = f"{node.endpoint} has no such database"
         try:
             await self._prober.ask(node.endpoint, access, "SELECT", access.db)
-        except NoPermissionError:  # watching needs no database
+        except NoPermissionError:  # monitoring needs no database
             if self.finder.kind == "cluster" and node.server.name == "Redis":
                 raise AddressError(f"{missing}: a cluster has only database 0") from None
         except redis.ResponseError as failure:
             raise AddressError(f"{missing}: {failure}") from None
         except (redis.RedisError, OSError):
-            return  # it is down, and that is worth watching
+            return  # it is down, which is still worth monitoring
 
     def _take(self, now: Topology) -> None:
-        """Name new nodes, and record what has happened since the last look."""
+        """Name new nodes, and record the changes since the last poll."""
         world = self.world
         for node in now:
             is_new = not node.name
@@ -168,7 +168,7 @@ class Watcher:
                     self.world.journal.event("", "silent", str(failure))
                     self.changed += 1
                 is_silent = True
-                self._take(self.topology)  # an address may have changed hands
+                self._take(self.topology)  # another server may have taken over an address
                 continue
             if is_silent:
                 self.world.journal.event("", "back", "servers answer again")
@@ -178,7 +178,7 @@ class Watcher:
     async def _keep_listening(self, node: Node) -> None:
         is_reported = False
         while True:
-            # A connection that breaks in redis-py's hands may end in any exception.
+            # redis-py may raise any exception when a connection breaks.
             with suppress(Exception):
                 try:
                     await self._listen(node)

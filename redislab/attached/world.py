@@ -1,6 +1,6 @@
-"""The world behind an attached lab: a loop, a journal, and clients of servers that run elsewhere.
+"""The world behind an attached lab: a loop, a journal and clients for external servers.
 
-It is private to the lab. Events that the Sentinels publish take the place of their logs.
+It is private to the lab. The events that Sentinels publish stand in for their logs.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ from redislab.worlds.tasks import end_tasks
 
 
 def refuse(*_: Any, **__: Any) -> NoReturn:
-    """Stand in for a method that would do something to a server. Raises WorldError."""
+    """Raise WorldError, in place of a method that would control or modify a server."""
     raise WorldError(
         "these servers run elsewhere, and an attached lab does not start, end, cut off or change"
         " them; do it in a lab of your own, such as SentinelLab(world='redis')"
@@ -34,10 +34,10 @@ def refuse(*_: Any, **__: Any) -> NoReturn:
 
 
 class OutsideNode(RealNode):
-    """A server that somebody else runs.
+    """A server that the lab did not start.
 
     Attributes:
-        heard: What it has published, as lines of a log.
+        published: The events that it has published, as log lines.
     """
 
     def __init__(self, world: RealWorld, spec: NodeSpec, handle: NodeHandle, site: Site) -> None:
@@ -51,20 +51,20 @@ class OutsideNode(RealNode):
         """Leave the server running when the lab is closed."""
 
     def log(self) -> str:
-        """What it has published."""
+        """Return the published events as log text."""
         return "".join(f"{line.text}\n" for line in self.heard)
 
     def log_lines(self) -> list[LogLine]:
-        """The same, by lines."""
+        """Return the published events as log lines."""
         return list(self.heard)
 
 
 class OutsideWorld(RealWorld):
-    """Servers that run elsewhere.
+    """A world of servers that the lab did not start.
 
     Args:
-        access: For the servers.
-        sentinel_access: For the Sentinels.
+        access: The connection settings for servers.
+        sentinel_access: The connection settings for Sentinels.
     """
 
     name = "redis"
@@ -77,7 +77,7 @@ class OutsideWorld(RealWorld):
         self.members = Directory()
 
     def show(self, node: Node) -> None:
-        """List a node, or update its address."""
+        """Add a node, or update its address."""
         address = node.endpoint.host, node.endpoint.port
         handle, site = NodeHandle(node.name, *address), Site(address, address)
         shown = self._nodes.get(node.name)
@@ -95,7 +95,7 @@ class OutsideWorld(RealWorld):
 
     @property
     def server(self) -> Server:
-        """What the first server that has answered is."""
+        """The implementation and version of the first server that has answered."""
         known = (each.server for each in self._nodes.values())
         return next((each for each in known if each and each != UNKNOWN), UNKNOWN)
 
@@ -107,7 +107,7 @@ class OutsideWorld(RealWorld):
         super().close()
 
     async def _hang_up(self) -> None:
-        """End all tasks, then their connections: secured ones take turns of the loop to end."""
+        """Cancel all tasks, then abort their connections; TLS needs extra loop iterations."""
         await end_tasks(asyncio.all_tasks() - {asyncio.current_task()})
         for client in self._clients:
             if not isinstance(client, redis.Redis):
@@ -123,7 +123,7 @@ class OutsideWorld(RealWorld):
         return self.sentinel_access if node.is_sentinel else self.access
 
     def client(self, node: str, at: str = CLIENT, **options: Any) -> redis.Redis:
-        """A blocking client that stays with one node."""
+        """Return a blocking client for one node."""
         target = self.members.named(str(node))
         access, where = self.access_of(target), target.endpoint
         super().connections(at, options)
@@ -133,7 +133,7 @@ class OutsideWorld(RealWorld):
         return client
 
     def async_client(self, node: str, at: str = CLIENT, **options: Any) -> redis.asyncio.Redis:
-        """An asyncio client that stays with one node."""
+        """Return an asyncio client for one node."""
         target = self.members.named(str(node))
         access, where = self.access_of(target), target.endpoint
         super().async_connections(at, options)
@@ -143,19 +143,19 @@ class OutsideWorld(RealWorld):
         return client
 
     def connections(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
-        """Connections for clients that get their addresses from Sentinels or from a cluster."""
+        """Return the connection class for Sentinel and cluster clients."""
         super().connections(at, options)
         _complete(options, self.access)
         return self.connector.blocking(self.access, self.members.route)
 
     def async_connections(self, at: str, options: dict[str, Any]) -> type[redis.asyncio.Connection]:
-        """The same for asyncio."""
+        """Return the asyncio connection class for Sentinel and cluster clients."""
         super().async_connections(at, options)
         _complete(options, self.access)
         return self.connector.asynchronous(self.access, self.members.route)
 
     def make_node(self, spec: NodeSpec, handle: NodeHandle, site: Site) -> RealNode:
-        """No node is made here."""
+        """Raise WorldError, since an attached lab starts no nodes."""
         return refuse()
 
 

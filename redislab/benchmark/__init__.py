@@ -1,4 +1,4 @@
-"""A load generator in the manner of redis-benchmark, from Python and from the command line.
+"""A load generator modeled on redis-benchmark, with a Python API and a command line.
 
     from redislab import benchmark
 
@@ -9,9 +9,9 @@
         for window in running.stream():
             print(window.throughput, window.p99_ms)
 
-The generator runs in a process of its own, so that it is never the notebook's interpreter lock that
-is measured. In simulated time there are no processes: there `coroutine` runs the same loops on
-asyncio. `main` is the command `redislab benchmark`.
+The generator runs in a separate process, so that the notebook's interpreter lock does not affect
+the measurement. Simulations have no processes, so `run_async` runs the same loops on asyncio.
+`main` implements the command `redislab benchmark`.
 """
 
 from typing import TYPE_CHECKING
@@ -55,14 +55,14 @@ __all__ = [
 
 
 def main(argv: list[str]) -> int:
-    """Run `redislab benchmark` with these arguments; returns the exit code."""
+    """Run `redislab benchmark` with these arguments, and return the exit code."""
     from redislab.benchmark.command import main as command
 
     return command(argv)
 
 
 def __getattr__(name: str) -> object:
-    """Import what needs processes when it is first used: a browser has none."""
+    """Import the process-based API lazily, because a browser has no processes."""
     if name in {"Benchmark", "run"}:
         from redislab.benchmark import process
 

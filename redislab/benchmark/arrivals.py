@@ -1,4 +1,4 @@
-"""When requests fall due in the open loop."""
+"""The arrival times of requests in an open-loop benchmark."""
 
 from __future__ import annotations
 
@@ -11,10 +11,10 @@ SECOND = 1_000_000_000  # ns
 
 
 def arrivals(settings: Settings) -> Iterator[int]:
-    """Due times in ns after the begin, ascending, without end.
+    """Yield ascending due times in ns since the start, forever.
 
-    Evenly spread they come like the ticks of a clock. A Poisson process, many independent users,
-    has exponential gaps and is the harder test: its bursts queue.
+    Uniform arrivals are evenly spaced. A Poisson process models many independent users: it has
+    exponential gaps, and is the harder test because its bursts cause queueing.
     """
     gap = SECOND / (settings.rate or 1.0)
     if settings.arrivals == "uniform":

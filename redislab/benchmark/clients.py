@@ -1,7 +1,7 @@
-"""What the two load loops share: clients on one epoll, errors, windows, the result.
+"""The base class of both load loops: clients on one epoll, errors, windows and the result.
 
-A connection that breaks ends the run, as in redis-benchmark, or (with `stop_on_error=False`) counts
-as an error and is opened again: a load that goes on through a failover is how a lesson shows one.
+A broken connection ends the run, as in redis-benchmark. With `stop_on_error=False` it counts as an
+error and is reopened, which lets a lesson keep a load running through a failover.
 """
 
 from __future__ import annotations
@@ -35,12 +35,12 @@ REFRESH_INTERVAL = SECOND // 2
 WINDOW_DIGITS = 2
 MOVED = ("MOVED", "ASK", "CLUSTERDOWN")
 
-# Cluster mode: called with the error of a node that has lost a slot; gives the masters anew.
+# Cluster mode: called with the error from a node that has lost a slot; returns the current masters.
 Refresh = Callable[[str], tuple[Node, ...]]
 
 
 class Client:
-    """A connection, what it sends, and since when it waits."""
+    """A benchmark connection and the state of its current batch."""
 
     __slots__ = (
         "connecting",
@@ -68,21 +68,21 @@ class Client:
         self.node = node
         self.maker = maker
         self.matcher = matcher
-        self.start = 0  # when the batch was sent; 0 while none is
-        self.due: list[int] = []  # the open loop: when the requests of the batch fell due
+        self.start = 0  # when the batch was sent; 0 if none is in flight
+        self.due: list[int] = []  # open loop: the due time of each request in the batch
         self.unsent = b""
         self.connecting = False
         self.use(sock)
 
     def use(self, sock: socket.socket) -> None:
-        """Go on with another socket."""
+        """Switch to a new socket."""
         self.sock = sock
         self.send = sock.send
         self.receive = receiver(sock)
 
 
 class LoadLoop(ABC):
-    """What both loops share: clients, errors, windows, the result."""
+    """The base class of the closed and open loops: clients, errors, windows and the result."""
 
     def __init__(
         self,
@@ -98,7 +98,7 @@ class LoadLoop(ABC):
         self._poller = Poller()
         self._random = new_random(settings.seed)
         self._clients: dict[int, Client] = {}  # by descriptor
-        self._lost_clients: list[tuple[int, int, Client]] = []  # a heap: when to open again
+        self._lost_clients: list[tuple[int, int, Client]] = []  # a heap by reconnect time
         self._matchers: dict[int, ReplyMatcher] = {}
         self._stopping = False
         self._topology_error: str | None = None
@@ -136,7 +136,7 @@ class LoadLoop(ABC):
 
     @abstractmethod
     def _loop(self) -> None:
-        """Send and receive until the run is over."""
+        """Send and receive until the run ends."""
 
     # -- clients ----------------------------------------------------------------------------------
 
@@ -151,7 +151,7 @@ class LoadLoop(ABC):
         return RequestMaker(request, self.settings.keyspace, self._random, tag)
 
     def _matcher_for(self, replies: int) -> ReplyMatcher:
-        """The matcher of batches with this many replies; all clients share it."""
+        """Return the shared matcher for batches with this many replies."""
         matcher = self._matchers.get(replies)
         if matcher is None:
             matcher = self._matchers[replies] = ReplyMatcher(replies, self._on_error_reply)
@@ -170,19 +170,19 @@ class LoadLoop(ABC):
         client.sock.close()
 
     def _send(self, client: Client, request: bytes) -> None:
-        """Send what goes out at once; the rest when the socket has room."""
+        """Send as much as possible, and the rest when the socket becomes writable."""
         try:
             sent = client.send(request)
         except NOT_READY:
             sent = 0
         except OSError:
-            return  # the read that follows says what became of the connection
+            return  # the next read reports the connection's error
         if sent != len(request):
             client.unsent = request[sent:]
             self._poller.modify(client.sock.fileno(), IN | OUT)
 
     def _not_read(self, client: Client, error: OSError | None) -> None:
-        """Nothing was read: there is room to send, or the connection is lost (None: it ended)."""
+        """Handle a read without data: the socket is writable, or lost (None means EOF)."""
         if not isinstance(error, NOT_READY):
             self._lose(client, error)
             return
@@ -195,7 +195,7 @@ class LoadLoop(ABC):
             self._send(client, rest)
 
     def _lose(self, client: Client, error: OSError | None) -> None:
-        """A connection broke: the end of the run, or an error that counts and a new connection."""
+        """End the run on a broken connection, or count an error and schedule a reconnect."""
         refused = isinstance(error, ConnectionRefusedError | TimeoutError)
         if self.settings.stop_on_error or not self.settings.reconnect:
             if refused and error is not None:
@@ -206,14 +206,14 @@ class LoadLoop(ABC):
         self._give_up(client)
 
     def _give_up(self, client: Client) -> None:
-        """Close a connection; it comes back by `_reopened`."""
+        """Close a connection, and schedule it for `_reconnect_due`."""
         self._forfeit(client)
         self._drop(client)
         self._retry_later(client)
 
     @abstractmethod
     def _forfeit(self, client: Client) -> None:
-        """Account for the requests that a client will have no replies to."""
+        """Account for a client's requests that will never be answered."""
 
     def _retry_later(self, client: Client) -> None:
         client.unsent = b""
@@ -223,7 +223,7 @@ class LoadLoop(ABC):
         heapq.heappush(self._lost_clients, (again, client.index, client))
 
     def _reopened(self, now: int) -> Iterator[Client]:
-        """Open the lost connections whose time has come."""
+        """Reconnect the lost clients that are due, and yield those that succeed."""
         while self._lost_clients and self._lost_clients[0][0] <= now:
             client = heapq.heappop(self._lost_clients)[2]
             try:
@@ -251,7 +251,7 @@ class LoadLoop(ABC):
         self._window_errors[kind] = self._window_errors.get(kind, 0) + 1
 
     def _follow_topology(self, now: int) -> None:
-        """Cluster mode: a slot has moved. Ask who the masters are and aim the clients anew."""
+        """Cluster mode: after a slot has moved, fetch the masters and reassign the clients."""
         error, self._topology_error = self._topology_error, None
         if error is None or self._refresh is None or now - self._refreshed < REFRESH_INTERVAL:
             return
@@ -262,7 +262,7 @@ class LoadLoop(ABC):
         by_address = {(node.host, node.port): node for node in nodes}
         for client in list(self._clients.values()):
             node = by_address.get((client.node.host, client.node.port))
-            if node is None:  # it is no master any more, or has no slots
+            if node is None:  # it is no longer a master, or has no slots
                 node = nodes[client.index % len(nodes)]
                 self._give_up(client)
             client.node, client.maker = node, self._maker(node)
@@ -274,7 +274,7 @@ class LoadLoop(ABC):
         return NEVER if seconds is None else self._begin + int(seconds * SECOND)
 
     def _end_window(self, now: int) -> None:
-        """Close the window that runs, hand it out, and begin the next."""
+        """Close the current window, report it, and start the next."""
         counts, total = self._counts, self._total
         window = Window(
             start_s=(self._window_begin - self._begin) / SECOND,

@@ -1,7 +1,7 @@
-"""Cluster mode: which masters there are, and a hash tag for a slot of each.
+"""Cluster mode for the benchmark: find the masters, and a hash tag for one slot of each.
 
-Follows `fetchClusterConfiguration` in `src/redis-benchmark.c` of Redis 7.0: all keys that go to a
-master carry one tag, that of its first slot.
+Follows `fetchClusterConfiguration` in `src/redis-benchmark.c` of Redis 7.0: all keys sent to a
+master have the tag of its first slot.
 """
 
 from __future__ import annotations
@@ -19,11 +19,11 @@ _LETTERS = "0123456789abcdefghijklmnopqrstuvwxyz"
 
 
 def masters(settings: Settings, node: Node) -> tuple[Node, ...]:
-    """The masters that have slots, as one node of the cluster tells them.
+    """Return the masters that serve slots, according to one node's CLUSTER NODES.
 
     Raises:
-        ConnectError: the node was not reached.
-        BenchmarkError: it is no cluster.
+        ConnectError: If the node is unreachable.
+        BenchmarkError: If it is not a cluster node.
     """
     reply = ask(settings, node, [b"CLUSTER", b"NODES"])[0]
     text = (reply.text or b"").decode()
@@ -46,7 +46,7 @@ def masters(settings: Settings, node: Node) -> tuple[Node, ...]:
 
 @cache
 def slot_tag(slot: int) -> str:
-    """A hash tag of five characters, braces included, that hashes to a slot."""
+    """Return a five-character hash tag, including the braces, that hashes to a slot."""
     for letters in product(_LETTERS, repeat=TAG_LENGTH):
         tag = "".join(letters)
         if crc_hqx(tag.encode(), 0) % SLOTS == slot:

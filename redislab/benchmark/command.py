@@ -1,7 +1,7 @@
-"""`redislab benchmark`: from arguments to reports.
+"""The `redislab benchmark` command: parse arguments, run the tests and print reports.
 
-Follows `main` in `src/redis-benchmark.c` of Redis 7.0. The line that follows a run goes to stderr,
-where that is a terminal; stdout has the reports alone.
+Follows `main` in `src/redis-benchmark.c` of Redis 7.0. The progress line goes to stderr if that is
+a terminal; stdout has only the reports.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ INTERRUPTED = 130
 
 
 def main(argv: list[str]) -> int:
-    """Run the command; returns the exit code: 0, or 1 where something was refused or failed."""
+    """Run the command and return the exit code: 0, or 1 on invalid options or a failure."""
     try:
         options = parse(argv)
         if options.action == "help":
@@ -63,15 +63,15 @@ def main(argv: list[str]) -> int:
 def virtual(
     words: Sequence[str], config: ServerConfig | None, make: Callable[[Settings], Result]
 ) -> str:
-    """What the command prints for runs that it does not make itself, as in simulated time.
+    """Return the command's output when `runner` performs the runs, as in simulated time.
 
     Args:
-        words: its options.
-        config: what the server says of itself; None if it does not.
-        make: runs a benchmark with these settings.
+        words: The command-line arguments.
+        config: The server's configuration, or None if it is unavailable.
+        make: Runs a benchmark with the given settings.
 
     Raises:
-        UsageError: an option asks for what only real processes and sockets can do.
+        UsageError: If an option needs real processes or sockets.
     """
     options = parse([*words])
     refused = {
@@ -91,7 +91,7 @@ def virtual(
 
 
 class _Command:
-    """One call of the program: where it prints, and who makes the runs if not itself."""
+    """One invocation of the command, with its output function and an optional custom runner."""
 
     def __init__(
         self,
@@ -107,7 +107,7 @@ class _Command:
         self._live = sys.stderr.isatty() and not options.csv
 
     def run(self) -> None:
-        """Ask the server about itself, then run test after test."""
+        """Fetch the server's configuration, then run the tests."""
         options = self.options
         context = self._cluster() if options.cluster else self._single()
         for warning in (*options.warnings, *filter(None, [options.no_tests])):
@@ -118,7 +118,7 @@ class _Command:
         self.test(context)
 
     def test(self, context: Context) -> None:
-        """Run test after test, and print what comes out."""
+        """Run each test and print its report."""
         options = self.options
         if options.csv and options.report == "7.0" and not options.json:
             self._say(CSV_HEADER_7)
@@ -221,7 +221,7 @@ class _Command:
             self._say(report_4(result, context) if old else report_7(result, context))
 
     def _wait_idle(self) -> None:
-        """Open the connections and wait until all are gone, or for the interrupt."""
+        """Open idle connections, and wait until all are closed or the user interrupts."""
         settings = self._settings(Workload("", b"", 0))
         _print(
             f"Creating {settings.clients} idle connections and waiting forever (Ctrl+C when done)"

@@ -1,8 +1,8 @@
-"""Opening connections: TCP, Unix sockets, TLS, and what is said before the load begins.
+"""Open benchmark connections over TCP, Unix sockets or TLS, and perform the handshake.
 
-A connection introduces itself with the commands that redis-benchmark sends ahead of its first
-request, in the same order: AUTH, CLIENT TRACKING on, SELECT, HELLO 3. Errors carry the words of the
-original, which are hiredis' words.
+The handshake has the commands that redis-benchmark sends before its first request, in the same
+order: AUTH, CLIENT TRACKING on, SELECT, HELLO 3. Error messages match redis-benchmark's, which come
+from hiredis.
 """
 
 from __future__ import annotations
@@ -31,16 +31,16 @@ from redislab.wire.replies import Reply, ReplyParser
 CONNECT_TIMEOUT_S = 10.0
 RECEIVE_BYTES = 65536
 
-# A socket that is not ready: plain, and under TLS.
+# The exceptions for a socket that is not ready, without and with TLS.
 NOT_READY = (BlockingIOError, ssl.SSLWantReadError, ssl.SSLWantWriteError)
 
 
 def connect(settings: Settings, node: Node, timeout_s: float = CONNECT_TIMEOUT_S) -> socket.socket:
-    """A connection that has introduced itself, in non-blocking mode.
+    """Return a non-blocking socket that has completed the handshake.
 
     Raises:
-        ConnectError: nothing listens there, or it hung up.
-        ReplyError: the server did not accept the introduction.
+        ConnectError: If the connection fails, or the server closes it.
+        ReplyError: If the server rejects a handshake command.
     """
     sock = _open(settings, node, timeout_s)
     hello = prefix(settings)
@@ -58,10 +58,10 @@ def connect(settings: Settings, node: Node, timeout_s: float = CONNECT_TIMEOUT_S
 
 
 def begin_connect(settings: Settings, node: Node) -> socket.socket:
-    """A non-blocking socket that is connecting; with TLS one that has connected.
+    """Start connecting a non-blocking socket; with TLS, the connection is completed first.
 
     Raises:
-        ConnectError: it was refused at once.
+        ConnectError: If the connection is refused immediately.
     """
     if settings.tls is not None:
         sock = _open(settings, node)
@@ -86,11 +86,11 @@ def begin_connect(settings: Settings, node: Node) -> socket.socket:
 
 
 def ask(settings: Settings, node: Node, *commands: list[bytes]) -> list[Reply]:
-    """Ask a server something before the run, on a connection of its own that logs in only.
+    """Send commands before the run, on a separate connection whose only setup is AUTH.
 
     Raises:
-        ConnectError: nothing listens there; HungUpError if it hung up.
-        ReplyError: AUTH failed, or the server wants one.
+        ConnectError: If the connection fails; `ConnectionClosedError` if the server closes it.
+        ReplyError: If AUTH fails, or the server requires it.
     """
     questions = list(commands)
     if settings.password is not None:
@@ -110,7 +110,7 @@ def ask(settings: Settings, node: Node, *commands: list[bytes]) -> list[Reply]:
 
 
 def refusal(settings: Settings, node: Node, error: OSError) -> str:
-    """The line that says which server was not reached, and why."""
+    """Return the message that names the unreachable server and the reason."""
     place = settings.unix_socket if _is_local(settings) else f"{node.host}:{node.port}"
     if isinstance(error, TimeoutError):
         reason = "Connection timed out"
@@ -120,7 +120,7 @@ def refusal(settings: Settings, node: Node, error: OSError) -> str:
 
 
 def receiver(sock: socket.socket) -> Callable[[int], bytes]:
-    """The function that reads from a socket all that is there; under TLS, record after record."""
+    """Return a function that reads the available data, including buffered TLS records."""
     if not isinstance(sock, ssl.SSLSocket):
         return sock.recv
 
@@ -172,10 +172,10 @@ def _secure(sock: socket.socket, tls: Tls) -> socket.socket:
 
 
 def tls_context(tls: Tls) -> ssl.SSLContext:
-    """What the TLS options ask for. As in Redis, host names are not checked by default.
+    """Create an SSL context from TLS options. As in Redis, host names are not checked by default.
 
     Raises:
-        OSError: a file cannot be read, or a cipher is unknown.
+        OSError: If a file cannot be read, or a cipher is unknown.
     """
     context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
     context.check_hostname = tls.check_hostname and not tls.insecure

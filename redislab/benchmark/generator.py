@@ -1,16 +1,14 @@
 """The load generator: many connections on one epoll, in one thread.
 
-Two loops. The **closed** loop is redis-benchmark's: each of N clients sends a batch, waits for its
-replies, sends the next. When the server stalls, the clients stall with it, and the requests that
-*would* have come meanwhile are never sent and never measured; this is called coordinated omission.
-The **open** loop sends what falls due at a fixed rate whatever the server does, and measures each
-latency from the moment at which the request was due, so that a stall shows in every request that it
-delayed.
+There are two loops. The **closed** loop is redis-benchmark's: each of N clients sends a batch,
+waits for its replies, and sends the next. When the server stalls, the clients stall too, so the
+requests that *would* have arrived are never sent or measured; this is called coordinated omission.
+The **open** loop sends requests at a fixed rate regardless of the server, and measures each latency
+from the request's due time, so a stall shows in every request that it delayed.
 
-What costs time here is paid per reply, some hundred thousand times a second, so a turn of the
-closed loop is: a recv, a comparison, a count, a send. A latency is the time from the clock right
-before the send to the clock right before the recv that completes the batch, in whole microseconds;
-all replies of a batch share it.
+Per-reply work runs some hundred thousand times a second, so an iteration of the closed loop is only
+a recv, a comparison, a count and a send. A latency runs from just before the send to just before
+the recv that completes the batch, in whole microseconds; all replies of a batch share it.
 
 Follows `src/redis-benchmark.c` of Redis 7.0 (`readHandler`, `writeHandler`, `clientDone`).
 """
@@ -31,9 +29,9 @@ from redislab.benchmark.settings import ConnectError, Settings, prefix
 
 SECOND = 1_000_000_000  # in the clock's unit, nanoseconds
 NEVER = 1 << 62
-# How long the open loop waits for replies that are on their way when its time is up.
+# How long the open loop waits for in-flight replies after its deadline.
 GRACE = 5 * SECOND
-# What no server sends: stands for the replies that are expected as long as there were none.
+# A placeholder for the expected bytes before the first reply; no server sends it.
 _NOTHING = b"\0nothing yet"
 
 
@@ -44,25 +42,25 @@ def generate(
     refresh: Refresh | None = None,
     control: int | None = None,
 ) -> Result:
-    """Run the load in this process and thread until it is done.
+    """Run the load in the current thread until it finishes.
 
     Args:
-        settings: what to do.
-        on_window: called with every window as it ends.
-        refresh: cluster mode, see `Refresh`.
-        control: a descriptor that becomes readable when the run should stop.
+        settings: The settings of the run.
+        on_window: Called with each window as it ends.
+        refresh: For cluster mode; see `Refresh`.
+        control: A file descriptor that becomes readable when the run should stop.
 
     Raises:
-        ConnectError: the server was not reached, or hung up under `stop_on_error`.
-        ReplyError: an error reply under `stop_on_error`.
-        BenchmarkError: what came was no RESP.
+        ConnectError: If the server is unreachable, or disconnects under `stop_on_error`.
+        ReplyError: On an error reply under `stop_on_error`.
+        BenchmarkError: If a reply is not valid RESP.
     """
     loop: type[LoadLoop] = _ClosedLoop if settings.rate is None else _OpenLoop
     return loop(settings, on_window, refresh, control).run()
 
 
 class _ClosedLoop(LoadLoop):
-    """Every client sends its next batch when the replies of the last one have come."""
+    """The closed loop: each client sends its next batch after the replies to the previous one."""
 
     _left = 0  # requests that are still to be sent
 
@@ -71,10 +69,10 @@ class _ClosedLoop(LoadLoop):
         batch, clock, poll = settings.pipeline, perf_counter_ns, self._poller.poll
         wanted = self._left = settings.requests or NEVER
         deadline = self._deadline()
-        # A connection that is not kept alive introduces itself in every batch.
+        # Without keepalive, every batch includes the handshake.
         hello = 0 if settings.keepalive else prefix(settings).replies
         matcher = self._matcher_for(batch + hello)
-        # An end of the connection is no bytes, too, and no reply.
+        # EOF reads as b"", which must not match the expected reply.
         expected, skeleton, partial = (
             matcher.expected or _NOTHING,
             matcher.skeleton,
@@ -87,7 +85,7 @@ class _ClosedLoop(LoadLoop):
             now = clock()
             for descriptor, _ in poll((min(self._window_end, deadline) - now) / SECOND):
                 now = clock()
-                if descriptor not in clients:  # it was closed just now, or is the control
+                if descriptor not in clients:  # it was just closed, or is the control descriptor
                     self._stopping = self._stopping or descriptor == self._control
                     continue
                 client = clients[descriptor]
@@ -99,7 +97,7 @@ class _ClosedLoop(LoadLoop):
                 if (
                     data == expected or (skeleton and data.translate(None, DIGITS) == skeleton)
                 ) and descriptor not in partial:
-                    pass  # as the last time, which is nearly always
+                    pass  # the same as the last batch, which is the common case
                 elif not data:
                     self._not_read(client, None)
                     continue
@@ -134,7 +132,7 @@ class _ClosedLoop(LoadLoop):
             self._send_anew(client, request)
 
     def _send_anew(self, client: Client, request: bytes) -> None:
-        """Send on a new connection; its time begins when it is connected."""
+        """Send on a new connection; the latency is measured from when it is connected."""
         self._drop(client)
         client.start = perf_counter_ns()
         try:
@@ -156,7 +154,7 @@ class _ClosedLoop(LoadLoop):
 
 
 class _OpenLoop(LoadLoop):
-    """Requests fall due on their own; a free client takes what is due, at most a batch."""
+    """The open loop: requests come due on a schedule, and an idle client sends up to a batch."""
 
     def __init__(
         self,
@@ -166,10 +164,10 @@ class _OpenLoop(LoadLoop):
         control: int | None,
     ) -> None:
         super().__init__(settings, on_window, refresh, control)
-        self._due: deque[int] = deque()  # when requests fell due that are not sent yet
+        self._due: deque[int] = deque()  # the due times of the requests not yet sent
         self._idle: deque[Client] = deque()
         self._arrivals = arrivals(settings)
-        self._left = settings.requests or NEVER  # requests that have not fallen due
+        self._left = settings.requests or NEVER  # requests that are not yet due
         self._next_due = NEVER
         self._in_flight = 0
 
@@ -206,7 +204,7 @@ class _OpenLoop(LoadLoop):
                 self._idle.extend(self._reopened(now))
 
     def _take(self, client: Client) -> None:
-        """Send what is due, at most a batch of it."""
+        """Send the due requests, up to one batch."""
         size = min(self.settings.pipeline, len(self._due))
         client.due = [self._due.popleft() for _ in range(size)]
         client.matcher = self._matcher_for(size)
@@ -215,7 +213,7 @@ class _OpenLoop(LoadLoop):
         self._send(client, client.maker.batch(size))
 
     def _ready(self, descriptor: int) -> None:
-        """Read what has come; a batch that is complete is counted and its client free again."""
+        """Read available data; on a complete batch, record its latencies and free the client."""
         now = perf_counter_ns()
         client = self._clients.get(descriptor)
         if client is None:
@@ -238,7 +236,7 @@ class _OpenLoop(LoadLoop):
             self._idle.append(client)
 
     def _close_door(self) -> None:
-        """Time is up: nothing more falls due, and what waits is not sent any more."""
+        """Stop new arrivals at the deadline, and count unsent requests as unanswered."""
         self._next_due = NEVER
         self._unanswered += len(self._due)
         self._due.clear()

@@ -1,14 +1,13 @@
-"""An HDR histogram: latencies in buckets whose width grows with the value.
+"""An HDR histogram of latencies, with buckets whose width grows with the value.
 
-A latency of 80 µs and one of 3 s go into one histogram with the same relative error, at most one in
-`10 ** digits`, and a bucket costs nothing until something falls into it. Percentiles of merged
-histograms are right, which averages of percentiles never are: windows, processes and runs are
-merged here by adding counts.
+A latency of 80 µs and one of 3 s fit in the same histogram with the same relative error, at most
+one in `10 ** digits`, and empty buckets cost nothing. Percentiles of merged histograms are correct,
+unlike averages of percentiles, so windows, processes and runs are merged by adding counts.
 
-The bucket layout is that of HdrHistogram (Gil Tene), and so are the two walks through it that
-redis-benchmark prints: by percentile, halving the distance to 100 % at each step, and by value in
-steps of 0.1 ms. redis-benchmark gives its histogram a smallest distinguishable value of 10 µs,
-which makes buckets of 8 µs; `rebinned` turns a finer histogram into that one exactly.
+The bucket layout is HdrHistogram's (Gil Tene), and so are the two iterations that redis-benchmark
+prints: by percentile, halving the distance to 100% at each step, and by value in steps of 0.1 ms.
+redis-benchmark uses a lowest discernible value of 10 µs, which gives 8 µs buckets; `rebinned`
+converts a finer histogram to that layout exactly.
 """
 
 from __future__ import annotations
@@ -24,12 +23,12 @@ MAX_DIGITS = 5
 
 @dataclass(frozen=True)
 class Step:
-    """One line of a walk through a histogram.
+    """One step of an iteration over a histogram.
 
     Attributes:
-        percentile: the share of values up to here, in percent.
-        value_us: the highest value, in µs, that counts as equal to this one.
-        cumulative: how many values lie at or below it.
+        percentile: The percentage of values up to this step.
+        value_us: The highest value in this step's bucket, in µs.
+        cumulative: The number of values at or below it.
     """
 
     percentile: float
@@ -42,10 +41,9 @@ class Histogram:
     """Counts of latencies in µs.
 
     Attributes:
-        counts: (lowest value of the bucket in µs, how many), ascending, no empty buckets.
-        digits: significant decimal digits that are kept, 1 to 5.
-        lowest_us: the smallest difference that is told apart near zero, in µs; rounded down to a
-            power of two.
+        counts: (lowest value of the bucket in µs, count) pairs, ascending, without empty buckets.
+        digits: The number of significant decimal digits, 1 to 5.
+        lowest_us: The resolution near zero in µs, rounded down to a power of two.
     """
 
     counts: tuple[tuple[int, int], ...] = ()
@@ -54,7 +52,7 @@ class Histogram:
 
     @classmethod
     def of(cls, values_us: Iterable[int], digits: int = 3, lowest_us: int = 1) -> Histogram:
-        """A histogram of single values."""
+        """Build a histogram from individual values."""
         raw: dict[int, int] = {}
         for value in values_us:
             raw[value] = raw.get(value, 0) + 1
@@ -62,10 +60,10 @@ class Histogram:
 
     @classmethod
     def from_counts(cls, raw: Mapping[int, int], digits: int = 3, lowest_us: int = 1) -> Histogram:
-        """A histogram of values that were counted already: {value in µs: how often}.
+        """Build a histogram from a mapping of values in µs to counts.
 
         Raises:
-            ValueError: digits is not 1 to 5, lowest_us not positive, or a value negative.
+            ValueError: If digits is not 1 to 5, lowest_us is not positive, or a value is negative.
         """
         if not 1 <= digits <= MAX_DIGITS:
             raise ValueError(f"digits must be 1 to {MAX_DIGITS}, not {digits}")
@@ -83,19 +81,19 @@ class Histogram:
         return cls(tuple(sorted(bins.items())), digits, lowest_us)
 
     def __add__(self, other: Histogram) -> Histogram:
-        """Both histograms' values, in this one's layout."""
+        """Return the merged histogram, in this histogram's layout."""
         merged = dict(self.counts)
         for value, count in other.counts:
             merged[value] = merged.get(value, 0) + count
         return Histogram.from_counts(merged, self.digits, self.lowest_us)
 
     def rebinned(self, digits: int, lowest_us: int) -> Histogram:
-        """The same values in a coarser layout; exact where every new bucket is whole old ones."""
+        """Convert to a coarser layout; exact if each new bucket is a union of old ones."""
         return Histogram.from_counts(dict(self.counts), digits, lowest_us)
 
     @cached_property
     def total(self) -> int:
-        """How many values there are."""
+        """The number of values."""
         return sum(count for _, count in self.counts)
 
     @property
@@ -119,7 +117,7 @@ class Histogram:
         return weighed / self.total
 
     def percentile_us(self, percentile: float) -> int:
-        """The value that this share of the values, in percent, does not exceed; in µs.
+        """Return the value at a percentile (0 to 100), in µs.
 
         Returns:
             The upper end of the bucket (its lower end for percentile 0); 0 if there is no value.
@@ -133,11 +131,11 @@ class Histogram:
         return self.max_us
 
     def count_below(self, value_us: int) -> int:
-        """How many values lie in buckets that begin below this value."""
+        """Return the number of values in buckets that begin below `value_us`."""
         return sum(count for start, count in self.counts if start < value_us)
 
     def by_percentile(self) -> Iterator[Step]:
-        """Walk towards 100 %, halving what is left at each step; ends with the step at 100 %."""
+        """Iterate toward 100%, halving the remaining distance at each step, and end at 100%."""
         target = 0.0
         for (start, _), cumulative in zip(self.counts, self._cumulative, strict=True):
             highest = self.highest_equivalent(start)
@@ -150,7 +148,7 @@ class Histogram:
                     return
 
     def by_value(self, step_us: int, coarse_after_us: int, coarse_step_us: int) -> Iterator[Step]:
-        """Walk upwards in steps of `step_us`, in coarse steps once past `coarse_after_us`."""
+        """Iterate in steps of `step_us`, and of `coarse_step_us` beyond `coarse_after_us`."""
         level, value, seen, passed = step_us, 0, 0, 0
         while True:
             level_start = self._start(level)
@@ -167,12 +165,12 @@ class Histogram:
                 step_us = coarse_step_us
 
     def highest_equivalent(self, value_us: int) -> int:
-        """The upper end, in µs, of the bucket that holds a value."""
+        """Return the upper end, in µs, of the bucket that holds a value."""
         shift = self._shift(value_us)
         return (value_us >> shift << shift) + (1 << shift) - 1
 
     def to_dict(self) -> dict[str, Any]:
-        """Plain data for JSON; `from_dict` reads it."""
+        """Return JSON-compatible data that `from_dict` accepts."""
         return {
             "digits": self.digits,
             "lowest_us": self.lowest_us,
@@ -181,10 +179,10 @@ class Histogram:
 
     @classmethod
     def from_dict(cls, data: Mapping[str, Any]) -> Histogram:
-        """What `to_dict` made.
+        """Build a histogram from the output of `to_dict`.
 
         Raises:
-            KeyError: something is missing.
+            KeyError: If a key is missing.
         """
         counts = tuple((int(start), int(count)) for start, count in data["counts"])
         return cls(counts, int(data["digits"]), int(data["lowest_us"]))

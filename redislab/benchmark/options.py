@@ -1,7 +1,7 @@
-"""The command line: redis-benchmark 7.0's options, read as it reads them, and a few of our own.
+"""Parse the benchmark's command line: redis-benchmark 7.0's options, plus a few extensions.
 
-Options end at the first word that is none; the rest is a command to run. An option that cannot be
-honored is refused by name. Follows `parseOptions` in `src/redis-benchmark.c` of Redis 7.0.
+Options end at the first non-option; the rest is a command to run. An unsupported option is rejected
+by name. Follows `parseOptions` in `src/redis-benchmark.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -93,12 +93,12 @@ _ADDRESS = re.compile(r"(?:\[(?P<ipv6>[^\]]*)\]|(?P<host>[^:?#]*))(?::(?P<port>[
 
 
 class UsageError(BenchmarkError):
-    """The command line asks for something that there is not; the message is one line."""
+    """The command line is invalid; the message is a single line."""
 
 
 @dataclass
 class Options:
-    """What the command line asked for; the names are those of `Settings` where they meet it."""
+    """The parsed command line. Fields that `Settings` also has use the same names."""
 
     host: str = "127.0.0.1"
     port: int = 6379
@@ -122,7 +122,7 @@ class Options:
     cluster: bool = False
     processes: int = 0
     tests: tuple[str, ...] | None = None
-    no_tests: str = ""  # which names are none
+    no_tests: str = ""  # set if -t names unknown tests
     stdin: bool = False
     loop: bool = False
     idle: bool = False
@@ -138,7 +138,7 @@ class Options:
     command: list[str] = field(default_factory=list)
 
     def for_settings(self) -> dict[str, Any]:
-        """The fields of `Settings` that stand here."""
+        """Return the keyword arguments for `Settings`."""
         names = (
             "host port unix_socket username password db protocol tracking clients duration_s "
             "pipeline keyspace keepalive rate arrivals seed digits"
@@ -207,7 +207,7 @@ def _one_of(*choices: str) -> Callable[[str], str]:
 
 
 def _uri(options: Options, text: str) -> None:
-    """Read `redis://user:password@host:port/db`; a word alone before the @ is the password."""
+    """Parse `redis://user:password@host:port/db`; a single word before the @ is the password."""
     scheme, _, rest = text.partition("://")
     if scheme.lower() not in {"redis", "rediss"}:
         raise UsageError("needs a URI that begins with redis:// or rediss://")
@@ -289,7 +289,7 @@ _WITH_ARGUMENT: Mapping[str, Apply] = {
     "--report": _set("report", _one_of("7.0", "4.0")),
 }
 
-# As other programs call them.
+# Spellings that other programs use, for error hints.
 _OTHER_NAMES: Mapping[str, str] = {
     "--host": "-h",
     "--port": "-p",
@@ -329,10 +329,10 @@ _FLAGS: Mapping[str, Callable[[Options], None]] = {
 
 
 def parse(argv: list[str]) -> Options:
-    """Read the arguments.
+    """Parse the command-line arguments.
 
     Raises:
-        UsageError: an option is unknown, lacks its argument, or cannot be honored.
+        UsageError: If an option is unknown, lacks its argument, or is unsupported.
     """
     options = Options()
     words = list(argv)
@@ -360,7 +360,7 @@ def parse(argv: list[str]) -> Options:
 
 
 def _meant(name: str) -> str:
-    """Which option somebody may have meant who wrote one that there is not."""
+    """Return a hint with the likely intended spelling of an unknown option, or ""."""
     known = _OTHER_NAMES.get(name.partition("=")[0])
     if known is None and name[:2] in _WITH_ARGUMENT and name[2:]:
         known = f"{name[:2]} {name[2:]}"
@@ -368,7 +368,7 @@ def _meant(name: str) -> str:
 
 
 def _check(options: Options) -> None:
-    """Refuse what does not go together."""
+    """Reject incompatible options, and add warnings for ineffective ones."""
     if options.rate is not None and not options.keepalive:
         raise UsageError("Option --rate needs connections that are kept alive: leave out -k 0")
     if options.cluster and options.unix_socket:

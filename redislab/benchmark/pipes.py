@@ -1,7 +1,7 @@
-"""A pipe that can be waited for together with sockets.
+"""A pipe reader that can be selected together with sockets.
 
-Unix has that. On Windows `select` takes nothing but sockets, so a thread reads the pipe there and
-passes on what comes through a pair of them.
+On Unix that works natively. On Windows `select` accepts only sockets, so a thread reads the pipe
+and forwards the data through a socket pair.
 """
 
 from __future__ import annotations
@@ -15,10 +15,10 @@ _PIECE_BYTES = 1 << 16
 
 
 class Outlet:
-    """The end of a pipe that is read.
+    """The read end of a pipe, usable with `select` on every platform.
 
     Args:
-        descriptor: of the pipe.
+        descriptor: The pipe's file descriptor.
     """
 
     def __init__(self, descriptor: int) -> None:
@@ -26,22 +26,22 @@ class Outlet:
         self._socket: socket.socket | None = None
         if os.name == "nt":
             self._socket, far = socket.socketpair()
-            # Of its own, for whoever made the pipe may close it while the thread still reads.
+            # Use a duplicate, since the pipe's owner may close it while the thread is reading.
             threading.Thread(target=_pass_on, args=(os.dup(descriptor), far), daemon=True).start()
 
     def fileno(self) -> int:
-        """What to wait for."""
+        """Return the file descriptor to wait on."""
         return self._descriptor if self._socket is None else self._socket.fileno()
 
     def read(self, size: int) -> bytes:
-        """What has come, at most so many bytes; b"" at the end. Blocks only if nothing is there."""
+        """Read up to `size` bytes, or b"" at EOF. Block only if no data is available."""
         if self._socket is None:
             return os.read(self._descriptor, size)
         return self._socket.recv(size)
 
 
 def _pass_on(descriptor: int, far: socket.socket) -> None:
-    with far, suppress(OSError):  # nobody listens any more
+    with far, suppress(OSError):  # the reader has closed its end
         while piece := os.read(descriptor, _PIECE_BYTES):
             far.sendall(piece)
     os.close(descriptor)

@@ -1,8 +1,8 @@
-"""Waiting for sockets: epoll on Linux, select on Windows, poll elsewhere, to the microsecond.
+"""Socket polling with microsecond timeouts: epoll on Linux, select on Windows, poll elsewhere.
 
-Python rounds epoll's timeout up to whole milliseconds. That is too coarse for a request that falls
-due in 80 µs, and an epoll descriptor is itself something that can be waited for: `wait` does so
-with select, whose timeouts are microseconds, and leaves epoll only to say which sockets are ready.
+Python rounds epoll's timeout up to whole milliseconds, which is too coarse for a request that is
+due in 80 µs. But an epoll descriptor can itself be waited for, so `wait` blocks in select, which
+has microsecond timeouts, and uses epoll only to list the ready sockets.
 """
 
 from __future__ import annotations
@@ -14,7 +14,7 @@ IN, OUT = 1, 4  # EPOLLIN and POLLIN, EPOLLOUT and POLLOUT: the same numbers
 
 
 class Poller:
-    """Which of the registered descriptors are ready. Level-triggered."""
+    """A level-triggered poller of file descriptors."""
 
     def __init__(self) -> None:
         if sys.platform == "linux":
@@ -27,7 +27,7 @@ class Poller:
             self.unregister = self._poll.unregister
 
     def wait(self, seconds: float) -> list[tuple[int, int]]:
-        """(descriptor, events) of those that are ready, after at most so many seconds."""
+        """Wait up to `seconds`, and return the ready (descriptor, events) pairs."""
         if sys.platform != "linux":
             return self._poll.poll(max(0.0, seconds * 1000.0))
         if seconds > 0:
@@ -35,38 +35,38 @@ class Poller:
         return self._epoll.poll(0)
 
     def poll(self, seconds: float) -> list[tuple[int, int]]:
-        """The same in one system call, the timeout rounded up to whole milliseconds."""
+        """Like `wait`, in one system call, with the timeout rounded up to milliseconds."""
         if sys.platform != "linux":
             return self._poll.poll(max(0.0, seconds * 1000.0))
         return self._epoll.poll(max(0.0, seconds))
 
     def close(self) -> None:
-        """Give the descriptor back."""
+        """Close the epoll descriptor."""
         if sys.platform == "linux":
             self._epoll.close()
 
 
 class _Select:
-    """The same over select, which is all that Windows has."""
+    """The `select.poll` interface on top of select, for Windows."""
 
     def __init__(self) -> None:
         self._wanted: dict[int, int] = {}
 
     def register(self, descriptor: int, events: int) -> None:
-        """Wait for this socket, too, or for something else of it."""
+        """Register a socket, or change the events to wait for."""
         self._wanted[descriptor] = events
 
     modify = register
 
     def unregister(self, descriptor: int) -> None:
-        """Wait for it no more."""
+        """Unregister a socket."""
         del self._wanted[descriptor]
 
     def poll(self, milliseconds: float) -> list[tuple[int, int]]:
-        """(descriptor, events) of those that are ready."""
+        """Return the ready (descriptor, events) pairs."""
         readers = [each for each, events in self._wanted.items() if events & IN]
         writers = [each for each, events in self._wanted.items() if events & OUT]
-        # A connection that was refused is not ready there, but an exception.
+        # Windows reports a refused connection in the exception set, not as writable.
         found = select.select(readers, writers, writers, milliseconds / 1000.0)
         ready = dict.fromkeys(found[0], IN)
         for descriptor in (*found[1], *found[2]):

@@ -1,11 +1,11 @@
-"""Running the generator in a process of its own, and listening to it.
+"""Run the load generator in a subprocess, and stream its results.
 
-`run` waits for the result. `Benchmark` hands out windows as they come in, to a `for` loop, to an
-`async for` loop (a dashboard in a notebook, where the kernel's own loop must stay free), or to a
-callback. No threads: a pipe is read where somebody waits for it.
+`run` waits for the result. `Benchmark` delivers windows as they arrive to a `for` loop, an `async
+for` loop (for a notebook dashboard, where the kernel's loop must stay free) or a callback. There
+are no threads: the pipe is read by the code that waits for it.
 
-A worker ends with the run, with `stop`, with the `with` block, when its `Benchmark` is collected,
-and when this process dies however suddenly, because its stdin ends then.
+A worker exits at the end of the run, on `stop`, at the end of the `with` block, when its
+`Benchmark` is garbage collected, and when this process dies, because its stdin then closes.
 """
 
 from __future__ import annotations
@@ -36,7 +36,7 @@ from redislab.benchmark.settings import (
 )
 
 STOP_TIMEOUT_S = 10.0
-LOOK_SECONDS = 0.05  # between two looks at workers, where the loop cannot tell of them
+LOOK_SECONDS = 0.05  # the polling interval if the event loop has no `add_reader`
 _ERRORS = {error.__name__: error for error in (BenchmarkError, ConnectError, ReplyError)}
 
 
@@ -47,18 +47,18 @@ def run(
     processes: int = 1,
     **options: Any,
 ) -> Result:
-    """Run a benchmark in a process of its own and wait for it.
+    """Run a benchmark in a subprocess and return its result.
 
     Args:
-        test: the name of a default test, the words of a command, or whole settings.
-        on_window: called with every window as it comes in.
-        processes: how many generators share the load; more than one only where one is not enough.
-        **options: `payload` in bytes and the fields of `Settings`.
+        test: The name of a default test, a command as a list of words, or a `Settings`.
+        on_window: Called with each window as it arrives.
+        processes: The number of generator processes; use several only if one is not enough.
+        **options: `payload` in bytes, and the fields of `Settings`.
 
     Raises:
-        ConnectError: the server was not reached.
-        BenchmarkError: the run could not begin or go on.
-        ValueError: an option is out of its range.
+        ConnectError: If the server is unreachable.
+        BenchmarkError: If the run cannot start or continue.
+        ValueError: If an option is out of range.
     """
     with Benchmark(test, processes=processes, **options) as benchmark:
         for window in benchmark.stream():
@@ -68,15 +68,15 @@ def run(
 
 
 class Benchmark:
-    """A run in a process of its own; it begins with the first `stream` or with `start`.
+    """A benchmark run in a subprocess, which begins on `start` or the first `stream`.
 
     Args:
-        test: the name of a default test, the words of a command, or whole settings.
-        processes: how many generators share the load.
-        **options: `payload` in bytes and the fields of `Settings`.
+        test: The name of a default test, a command as a list of words, or a `Settings`.
+        processes: The number of generator processes that share the load.
+        **options: `payload` in bytes, and the fields of `Settings`.
 
     Raises:
-        ValueError: an option is out of its range, or no test has that name.
+        ValueError: If an option is out of range, or the test is unknown.
     """
 
     def __init__(
@@ -106,47 +106,47 @@ class Benchmark:
         self.close()
 
     def start(self) -> None:
-        """Start the load, if it does not run yet."""
+        """Start the load, unless it has already started."""
         if not self._workers:
             self._workers = [_Worker(part) for part in self._parts]
 
     def stop(self) -> None:
-        """Ask the load to end; the stream then ends too, and `result` has what was measured."""
+        """Ask the load to stop. The stream then ends, and `result` has the measurements so far."""
         for worker in self._workers:
             worker.stop()
 
     def close(self) -> None:
-        """End the load at once, whatever it is doing."""
+        """Kill the generator processes immediately."""
         for worker in self._workers:
             worker.kill()
 
     @property
     def running(self) -> bool:
-        """Whether a generator is at work."""
+        """Whether any generator process is running."""
         return any(worker.alive for worker in self._workers)
 
     @property
     def windows(self) -> tuple[Window, ...]:
-        """The windows that have come in so far."""
+        """The windows received so far."""
         return tuple(self._windows)
 
     @property
     def result(self) -> Result:
-        """What the run found.
+        """The result of the run.
 
         Raises:
-            BenchmarkError: the stream has not ended yet.
+            BenchmarkError: If the stream has not ended yet.
         """
         if self._result is None:
             raise BenchmarkError("the benchmark has not ended")
         return self._result
 
     def stream(self) -> Iterator[Window]:
-        """Windows as they come in, until the run has ended.
+        """Yield windows as they arrive, until the run ends.
 
         Raises:
-            ConnectError: the server was not reached.
-            BenchmarkError: the run could not begin or go on.
+            ConnectError: If the server is unreachable.
+            BenchmarkError: If the run cannot start or continue.
         """
         self.start()
         try:
@@ -165,7 +165,7 @@ class Benchmark:
             raise
 
     async def __aiter__(self) -> AsyncIterator[Window]:
-        """The same for `async for`: the loop that runs stays free while nothing comes in."""
+        """Yield windows like `stream`, without blocking the running event loop."""
         self.start()
         loop = asyncio.get_running_loop()
         news = asyncio.Event()
@@ -182,7 +182,7 @@ class Benchmark:
         try:
             for descriptor in listening:
                 loop.add_reader(descriptor, readable, descriptor)
-        except NotImplementedError:  # the usual loop of Windows waits for nothing but its own
+        except NotImplementedError:  # Windows' default loop has no `add_reader`
             is_told = False
         try:
             while listening:
@@ -208,13 +208,13 @@ class Benchmark:
                     loop.remove_reader(descriptor)
 
     async def watch(self, on_window: Callable[[Window], None]) -> Result:
-        """Call back with every window; returns the result at the end."""
+        """Call `on_window` with each window, and return the final result."""
         async for window in self:
             on_window(window)
         return self.result
 
     def _new_windows(self) -> Iterator[Window]:
-        """Windows that every worker has told of, or that only those still at work could add to."""
+        """Yield merged windows, once every worker has reported them or has ended."""
         self._raise_error()
         while True:
             row = len(self._windows)
@@ -244,7 +244,7 @@ class Benchmark:
 
 
 class _Worker:
-    """A generator's process, and what it has said."""
+    """A generator subprocess, and the messages received from it."""
 
     def __init__(self, settings: Settings) -> None:
         self.settings = settings
@@ -289,7 +289,7 @@ class _Worker:
             _end(self._process)
 
     def read(self) -> bool:
-        """Take what has come; False at the end of it. Blocks only if nothing is there."""
+        """Process the available output, and return False at EOF. Block only if there is none."""
         data = self._output.read(1 << 20)
         self._buffer += data
         *lines, rest = self._buffer.split(b"\n")

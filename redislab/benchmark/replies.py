@@ -1,10 +1,9 @@
-"""When is a batch of requests answered? Looking at as few bytes as can be.
+"""Detect when a batch of requests has been answered, with minimal parsing.
 
-A benchmark asks the same thing again and again, so the answers are mostly the same too. The bytes
-of the last complete batch are remembered: where the next ones are equal, comparing them is all the
-parsing there is. Integers differ from reply to reply (`INCR`), but not once their digits are taken
-out. Everything else, and everything that comes in pieces, goes through a real parser: hiredis where
-it is installed, otherwise that of `redislab.wire`.
+A benchmark repeats the same request, so the replies are mostly identical. The bytes of the last
+complete batch are cached, and an identical batch needs only a comparison. Integer replies vary
+(`INCR`), but match once their digits are removed. Everything else, and fragmented data, goes
+through a real parser: hiredis if installed, otherwise that of `redislab.wire`.
 """
 
 from __future__ import annotations
@@ -22,18 +21,17 @@ try:
 except ImportError:
     hiredis = None
 
-# What is taken out of integer replies before they are compared.
+# The characters removed from integer replies before comparison.
 DIGITS = b"-0123456789"
 
-# One reply: the text of the error it is, or None.
+# Yields one item per reply: its error text, or None.
 Parse = Callable[[bytes], Iterator[str | None]]
 
 
 def new_parser() -> Parse:
-    """A function that takes bytes, cut anywhere, and gives what replies are complete.
+    """Return an incremental parser that takes bytes and yields an item per complete reply.
 
-    Push messages are no replies and are left out. The iterator raises BenchmarkError where the
-    bytes are no RESP.
+    Push messages are skipped. The iterator raises BenchmarkError if the bytes are not valid RESP.
     """
     return _pure_parser() if hiredis is None else _hiredis_parser()
 
@@ -73,7 +71,7 @@ def _pure_parser() -> Parse:
 
 @dataclass(slots=True)
 class _Partial:
-    """What has come of a batch that is not complete."""
+    """The data received so far for an incomplete batch."""
 
     replies: int = 0
     parse: Parse | None = None
@@ -82,16 +80,16 @@ class _Partial:
 
 
 class ReplyMatcher:
-    """Follows batches of `size` replies on any number of connections.
+    """Tracks batches of `size` replies on any number of connections.
 
-    The two public attributes are for the hot loop, which compares with them before it calls
-    `feed`; a connection in `partial` has to go through `feed`.
+    `expected` and `skeleton` are public for the hot loop, which compares with them before it calls
+    `feed`. A connection in `partial` must go through `feed`.
 
     Attributes:
-        expected: the bytes of the last complete batch without errors.
-        skeleton: these bytes without digits where all replies were integers, otherwise empty.
-        partial: what has come so far, by connection.
-        on_error: called with the text of each error reply.
+        expected: The bytes of the last complete batch without errors.
+        skeleton: Those bytes without digits if all replies were integers, otherwise empty.
+        partial: The incomplete batches, by connection.
+        on_error: Called with the text of each error reply.
     """
 
     def __init__(self, size: int, on_error: Callable[[str], None]) -> None:
@@ -102,17 +100,17 @@ class ReplyMatcher:
         self.on_error = on_error
 
     def feed(self, connection: int, data: bytes) -> bool:
-        """Take what a connection received; whether its batch is complete now.
+        """Process data from a connection, and return whether its batch is complete.
 
         Raises:
-            BenchmarkError: the bytes are no RESP, or more replies came than were asked for.
+            BenchmarkError: If the data is not valid RESP, or has more replies than expected.
         """
         state = self.partial.get(connection)
         if state is None:
             state = self.partial[connection] = _Partial()
         state.data += data
         if state.parse is None:
-            # As long as it is how the last batch began, it need not be parsed.
+            # No parsing is needed while the data is a prefix of the last batch.
             if self.expected.startswith(state.data):
                 if len(state.data) < len(self.expected):
                     return False
@@ -136,7 +134,7 @@ class ReplyMatcher:
         return True
 
     def forget(self, connection: int) -> None:
-        """Drop what has come on a connection that is gone."""
+        """Discard the partial batch of a closed connection."""
         self.partial.pop(connection, None)
 
     def _learn(self, data: bytes) -> None:

@@ -1,7 +1,7 @@
-"""Results as text: the reports of redis-benchmark 7.0 and of 4.0.
+"""Format results as the text reports of redis-benchmark 7.0 and 4.0.
 
-The figures come from the same buckets as redis-benchmark's, 8 µs wide at least, so that the lines
-fall on the same values. Follows `showLatencyReport` in `src/redis-benchmark.c`.
+The numbers use the same buckets as redis-benchmark, at least 8 µs wide, so that the lines have the
+same values. Follows `showLatencyReport` in `src/redis-benchmark.c`.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from redislab.benchmark.histogram import Histogram, Step
 from redislab.benchmark.results import Result, Window
 
-# redis-benchmark's histogram: nothing below 10 µs is told apart.
+# The lowest discernible value of redis-benchmark's histogram.
 LOWEST_US = 10
 CSV_HEADER_7 = (
     '"test","rps","avg_latency_ms","min_latency_ms","p50_latency_ms",'
@@ -23,7 +23,7 @@ BAR_AFTER_S = 1.0
 
 @dataclass(frozen=True)
 class ServerConfig:
-    """What the report says of a server: `save` and `appendonly`."""
+    """The server settings shown in a report: `save` and `appendonly`."""
 
     save: str
     appendonly: str
@@ -31,12 +31,13 @@ class ServerConfig:
 
 @dataclass(frozen=True)
 class Context:
-    """What the report says besides the figures.
+    """The details of a report other than the measurements.
 
     Attributes:
-        config: of the one server, if it told; of each master in cluster mode.
-        cluster: whether it is a cluster.
-        processes: among how many the load was shared; 0 for none but this one.
+        config: The configuration of the server, or of each master in cluster mode; None where it is
+            unavailable.
+        cluster: Whether the run used cluster mode.
+        processes: The number of generator subprocesses, or 0 if it ran in this process.
     """
 
     config: tuple[ServerConfig | None, ...] = (None,)
@@ -45,7 +46,7 @@ class Context:
 
 
 def report_7(result: Result, context: Context) -> str:
-    """The report of 7.0."""
+    """Format the full report of redis-benchmark 7.0."""
     settings, histogram = result.settings, _coarse(result)
     lines = [
         f"====== {result.title} ======",
@@ -77,7 +78,7 @@ def report_7(result: Result, context: Context) -> str:
 
 
 def report_4(result: Result, context: Context) -> str:
-    """The report of 4.0: whole milliseconds, and how many requests took less."""
+    """Format the full report of redis-benchmark 4.0, with latencies in whole milliseconds."""
     settings = result.settings
     lines = [
         f"====== {result.title} ======",
@@ -95,34 +96,34 @@ def report_4(result: Result, context: Context) -> str:
 
 
 def quiet_7(result: Result) -> str:
-    """The line of -q in 7.0."""
+    """Format the -q line of redis-benchmark 7.0."""
     p50 = _coarse(result).percentile_us(50.0) / 1000.0
     return f"{result.title}: {result.throughput:.2f} requests per second, p50={p50:.3f} msec"
 
 
 def quiet_4(result: Result) -> str:
-    """The line of -q in 4.0."""
+    """Format the -q line of redis-benchmark 4.0."""
     return f"{result.title}: {result.throughput:.2f} requests per second"
 
 
 def csv_7(result: Result) -> str:
-    """The row of --csv in 7.0."""
+    """Format a --csv row of redis-benchmark 7.0."""
     figures = ",".join(f'"{figure:.3f}"' for figure in _latencies(_coarse(result)))
     return f'"{result.title}","{result.throughput:.2f}",{figures}'
 
 
 def csv_4(result: Result) -> str:
-    """The row of --csv in 4.0, which had no header."""
+    """Format a --csv row of redis-benchmark 4.0, which has no header."""
     return f'"{result.title}","{result.throughput:.2f}"'
 
 
 class LiveLine:
-    """The line that follows a run: redis-benchmark's, and on long runs a bar with the time left.
+    """redis-benchmark's progress line, plus a bar with the remaining time on long runs.
 
     Args:
-        title: of the workload.
-        requests: how many there will be, if that is known.
-        duration_s: how long it will take, if that is known.
+        title: The workload's title.
+        requests: The total number of requests, if known.
+        duration_s: The total duration, if known.
     """
 
     def __init__(self, title: str, requests: int | None, duration_s: float | None) -> None:
@@ -134,7 +135,7 @@ class LiveLine:
         self._width = 0
 
     def update(self, window: Window) -> str:
-        """The characters that replace the line by what it says after this window."""
+        """Add a window, and return the terminal text that redraws the line."""
         self._done += window.requests
         self._weighed_ms += window.mean_ms * window.requests
         elapsed_s = window.start_s + window.duration_s
@@ -151,7 +152,7 @@ class LiveLine:
         return f"{clean}{line}\r"
 
     def clear(self) -> str:
-        """The characters that take the line away."""
+        """Return the terminal text that erases the line."""
         return " " * self._width + "\r" if self._width else ""
 
     def _bar(self, elapsed_s: float) -> str:
@@ -201,7 +202,7 @@ def _configuration(context: Context) -> list[str]:
 
 
 def _walk(steps: list[Step], total: int) -> list[str]:
-    """One line a step; a step that adds nothing is left out, unless all is reached."""
+    """Format one line per step, skipping steps that add no values before the total is reached."""
     lines = []
     previous = -1
     for step in steps:
@@ -215,9 +216,9 @@ def _walk(steps: list[Step], total: int) -> list[str]:
 
 
 def _milliseconds(histogram: Histogram) -> list[str]:
-    """For each whole millisecond at which a latency lies: the share up to the first of these.
+    """Format the cumulative percentage at the first latency of each whole millisecond.
 
-    4.0 sorted all latencies and printed where the millisecond changed, and at the last one.
+    4.0 sorted all latencies, and printed a line at each new millisecond and at the last latency.
     """
     lines = []
     seen, current, total = 0, 0, histogram.total
@@ -238,7 +239,7 @@ def _alone(histogram: Histogram) -> bool:
 
 
 def _extras(result: Result) -> list[str]:
-    """What redis-benchmark has no words for; nothing in a run like its own."""
+    """Return the lines for features that redis-benchmark lacks; none for an equivalent run."""
     lines = []
     if result.settings.rate is not None:
         lines.append(f"  arrival rate: {result.settings.rate:.2f} requests per second")

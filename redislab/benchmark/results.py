@@ -1,4 +1,4 @@
-"""What a run found: windows as they come in, and the result at the end. Plain, frozen data."""
+"""Benchmark results as frozen data: per-window statistics and the final result."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from redislab.benchmark.settings import Settings
 
 
 class _Figures:
-    """What windows and results are both asked for. Latencies in milliseconds."""
+    """The statistics shared by `Window` and `Result`. Latencies are in milliseconds."""
 
     requests: int
     duration_s: float
@@ -22,7 +22,7 @@ class _Figures:
 
     @property
     def throughput(self) -> float:
-        """Replies a second."""
+        """Replies per second."""
         return self.requests / self.duration_s if self.duration_s > 0 else 0.0
 
     @property
@@ -31,7 +31,7 @@ class _Figures:
         return self.histogram.mean_us / 1000.0
 
     def percentile_ms(self, percentile: float) -> float:
-        """The latency that this share of the requests, in percent, did not exceed."""
+        """Return the latency at a percentile (0 to 100)."""
         return self.histogram.percentile_us(percentile) / 1000.0
 
     @property
@@ -41,21 +41,21 @@ class _Figures:
 
     @property
     def p95_ms(self) -> float:
-        """The latency that 95 % of the requests did not exceed."""
+        """The 95th percentile latency."""
         return self.percentile_ms(95.0)
 
     @property
     def p99_ms(self) -> float:
-        """The latency that 99 % of the requests did not exceed."""
+        """The 99th percentile latency."""
         return self.percentile_ms(99.0)
 
     @property
     def max_ms(self) -> float:
-        """The greatest latency."""
+        """The maximum latency."""
         return self.histogram.max_us / 1000.0
 
     def summary(self) -> dict[str, float]:
-        """Throughput and the usual latencies, by name."""
+        """Return the throughput and the common latency statistics, by name."""
         return {
             "throughput": self.throughput,
             "mean_ms": self.mean_ms,
@@ -70,16 +70,16 @@ class _Figures:
 
 @dataclass(frozen=True)
 class Window(_Figures):
-    """A stretch of a run.
+    """The measurements of one time interval of a run.
 
     Attributes:
-        start_s: when it began, in seconds since the first request.
-        duration_s: how long it was, in seconds.
-        requests: replies that came in it.
-        histogram: their latencies, to two significant digits.
-        errors: {kind: how many}; the kind is an error's first word ("OOM", "MOVED", ...) or what
-            became of a connection ("connection lost", "connection refused").
-        waiting: in the open loop, requests that were due and not yet sent at its end.
+        start_s: Its start, in seconds since the first request.
+        duration_s: Its length in seconds.
+        requests: The number of replies received in it.
+        histogram: Their latencies, to two significant digits.
+        errors: Counts by kind: an error's first word ("OOM", "MOVED", ...) or a connection failure
+            ("connection lost", "connection refused").
+        waiting: In the open loop, the requests that were due but not yet sent at its end.
     """
 
     start_s: float
@@ -90,7 +90,7 @@ class Window(_Figures):
     waiting: int = 0
 
     def to_dict(self) -> dict[str, Any]:
-        """Plain data for JSON; `from_dict` reads it."""
+        """Return JSON-compatible data that `from_dict` accepts."""
         return {
             "start_s": self.start_s,
             "duration_s": self.duration_s,
@@ -102,7 +102,7 @@ class Window(_Figures):
 
     @classmethod
     def from_dict(cls, data: Mapping[str, Any]) -> Window:
-        """What `to_dict` made."""
+        """Build a window from the output of `to_dict`."""
         return cls(
             start_s=data["start_s"],
             duration_s=data["duration_s"],
@@ -115,16 +115,16 @@ class Window(_Figures):
 
 @dataclass(frozen=True)
 class Result(_Figures):
-    """A whole run.
+    """The measurements of a whole run.
 
     Attributes:
-        settings: what was asked for.
-        requests: replies that came.
-        duration_s: from the first request to the last reply, in seconds.
-        histogram: the latencies of all of them.
-        windows: throughput and latency over time.
-        errors: {kind: how many}, as in `Window`.
-        unanswered: in the open loop, requests that fell due and had no reply when time was up.
+        settings: The settings of the run.
+        requests: The number of replies received.
+        duration_s: The seconds from the first request to the last reply.
+        histogram: All latencies.
+        windows: Throughput and latency over time.
+        errors: Counts by kind, as in `Window`.
+        unanswered: In the open loop, the requests that were due but unanswered at the deadline.
     """
 
     settings: Settings
@@ -142,11 +142,11 @@ class Result(_Figures):
 
     @cached_property
     def concurrency(self) -> float:
-        """Requests in the system at a time, by Little's law: throughput times mean latency."""
+        """The mean number of requests in flight, by Little's law: throughput times latency."""
         return self.throughput * self.mean_ms / 1000.0
 
     def to_dict(self) -> dict[str, Any]:
-        """Plain data for JSON, the summary included; the password is left out."""
+        """Return JSON-compatible data, with the summary and without the password."""
         return {
             "title": self.title,
             "settings": self.settings.to_dict() | {"password": None},
@@ -160,12 +160,12 @@ class Result(_Figures):
         }
 
     def to_json(self) -> str:
-        """One line of JSON; `from_json` reads it."""
+        """Serialize as one line of JSON that `from_json` accepts."""
         return json.dumps(self.to_dict(), separators=(",", ":"))
 
     @classmethod
     def from_dict(cls, data: Mapping[str, Any]) -> Result:
-        """What `to_dict` made."""
+        """Build a result from the output of `to_dict`."""
         return cls(
             settings=Settings.from_dict(data["settings"]),
             requests=data["requests"],
@@ -178,17 +178,17 @@ class Result(_Figures):
 
     @classmethod
     def from_json(cls, text: str) -> Result:
-        """What `to_json` made.
+        """Build a result from the output of `to_json`.
 
         Raises:
-            ValueError: the text is no JSON.
-            KeyError: something is missing in it.
+            ValueError: If the text is not valid JSON.
+            KeyError: If a key is missing.
         """
         return cls.from_dict(json.loads(text))
 
 
 def merge_windows(windows: Sequence[Window]) -> Window:
-    """Windows of the same stretch of time in several processes, as one."""
+    """Merge the windows that several processes recorded for the same interval."""
     return Window(
         start_s=min(window.start_s for window in windows),
         duration_s=max(window.duration_s for window in windows),
@@ -200,7 +200,7 @@ def merge_windows(windows: Sequence[Window]) -> Window:
 
 
 def merge_results(settings: Settings, results: Sequence[Result]) -> Result:
-    """The results of processes that shared a run, as the result of that run."""
+    """Merge the results of the processes that shared a run."""
     rows = max(len(result.windows) for result in results)
     columns = [[r.windows[row] for r in results if row < len(r.windows)] for row in range(rows)]
     return Result(
@@ -215,7 +215,7 @@ def merge_results(settings: Settings, results: Sequence[Result]) -> Result:
 
 
 def merge_errors(parts: Sequence[Mapping[str, int]]) -> dict[str, int]:
-    """Counts by kind, added up."""
+    """Sum error counts by kind."""
     merged: dict[str, int] = {}
     for part in parts:
         for kind, count in part.items():

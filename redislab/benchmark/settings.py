@@ -1,4 +1,4 @@
-"""What a run is to do: plain data that travels to the generator's process as JSON."""
+"""The settings of a benchmark run, which are sent to the generator process as JSON."""
 
 from __future__ import annotations
 
@@ -12,24 +12,24 @@ Arrivals = Literal["poisson", "uniform"]
 
 
 class BenchmarkError(Exception):
-    """The run cannot begin or go on; the message is one line for the reader."""
+    """The run cannot start or continue; the message is a single user-facing line."""
 
 
 class ConnectError(BenchmarkError):
-    """Nothing that answers as a Redis was reached."""
+    """The server is unreachable, or the connection to it was lost."""
 
 
 class HungUpError(ConnectError):
-    """The server closed the connection in place of an answer, as a proxy does that refuses."""
+    """The server closed the connection instead of replying, as a proxy does to reject a command."""
 
 
 class ReplyError(BenchmarkError):
-    """The server answered with an error, and the run was to stop at the first one."""
+    """The server replied with an error, and the run was set to stop on errors."""
 
 
 @dataclass(frozen=True)
 class Tls:
-    """How to secure connections. Most fields are redis-benchmark's options of the same names.
+    """TLS options. Most fields are redis-benchmark's options of the same names.
 
     Attributes:
         check_hostname: Requires a certificate for the name in `sni`. redis-benchmark never does.
@@ -52,7 +52,7 @@ class Tls:
 
 @dataclass(frozen=True)
 class Node:
-    """A server to load: its address and, in cluster mode, a tag that hashes to a slot of it."""
+    """A target server: its address and, in cluster mode, a hash tag for one of its slots."""
 
     host: str
     port: int
@@ -62,33 +62,33 @@ class Node:
 
 @dataclass(frozen=True, kw_only=True)
 class Settings:
-    """One run of one workload.
+    """The settings for one run of one workload.
 
     Attributes:
-        workload: what is sent.
-        host, port: the server's address.
-        unix_socket: path of the server's socket; overrides host and port.
-        nodes: the masters to load in cluster mode; overrides all of the above.
-        username, password: for AUTH.
+        workload: The request to send.
+        host, port: The server's address.
+        unix_socket: The path of the server's socket; overrides host and port.
+        nodes: The masters to load in cluster mode; overrides the addresses above.
+        username, password: The credentials for AUTH.
         tls: None for plain TCP.
-        db: the database that every connection selects.
+        db: The database that every connection selects.
         protocol: 2, or 3 to begin each connection with HELLO 3.
-        tracking: whether connections ask for CLIENT TRACKING.
-        clients: connections at once.
-        requests: how many requests; None for no limit but `duration_s`.
-        duration_s: how long, in seconds; None for no limit but `requests`.
-        pipeline: requests that are sent in one batch. In the open loop the most that are.
-        keyspace: how many different numbers stand in for `__rand_int__`; None leaves it as it is.
+        tracking: Whether connections enable CLIENT TRACKING.
+        clients: The number of parallel connections.
+        requests: The total number of requests; None to limit only by `duration_s`.
+        duration_s: The duration in seconds; None to limit only by `requests`.
+        pipeline: The requests per batch; in the open loop, the maximum.
+        keyspace: The number of distinct values for `__rand_int__`; None sends it literally.
         keepalive: False opens a new connection for each batch.
-        rate: requests a second that fall due whatever the server does (the open loop); None sends
-            the next request when a reply has come (the closed loop).
-        arrivals: how due times are spread: "poisson" at random, "uniform" evenly.
-        seed: of random keys and arrivals.
-        window_s: width of a window of the throughput over time, in seconds.
-        digits: significant digits of the latencies, 1 to 5.
-        stop_on_error: whether the first error ends the run; otherwise errors are counted by kind
-            and lost connections opened again.
-        reconnect: False ends the run at a lost connection, even without `stop_on_error`.
+        rate: Requests per second, regardless of the server (the open loop); None sends the next
+            request after each reply (the closed loop).
+        arrivals: The distribution of due times: "poisson" (random) or "uniform" (evenly spaced).
+        seed: The seed for random keys and arrivals.
+        window_s: The length of each measurement window, in seconds.
+        digits: The significant digits of latencies, 1 to 5.
+        stop_on_error: Whether the first error ends the run. Otherwise errors are counted by kind
+            and lost connections are reopened.
+        reconnect: False ends the run on a lost connection, even without `stop_on_error`.
     """
 
     workload: Workload
@@ -117,10 +117,10 @@ class Settings:
     reconnect: bool = True
 
     def __post_init__(self) -> None:
-        """Refuse what cannot be run.
+        """Validate the settings.
 
         Raises:
-            ValueError: a number is out of its range, or nothing says when to stop.
+            ValueError: If a value is out of range, or the run has no stop condition.
         """
         if self.clients < 1:
             raise ValueError(f"clients must be at least 1, not {self.clients}")
@@ -145,16 +145,16 @@ class Settings:
 
     @property
     def targets(self) -> tuple[Node, ...]:
-        """The servers that connections go to, in turn."""
+        """The servers that connections are assigned to, round-robin."""
         return self.nodes or (Node(self.host, self.port),)
 
     def to_dict(self) -> dict[str, Any]:
-        """Plain data for JSON; `from_dict` reads it."""
+        """Return JSON-compatible data that `from_dict` accepts."""
         return asdict(self) | {"workload": self.workload.to_dict()}
 
     @classmethod
     def from_dict(cls, data: Mapping[str, Any]) -> Settings:
-        """What `to_dict` made."""
+        """Build settings from the output of `to_dict`."""
         values = {item.name: data[item.name] for item in fields(cls)}
         values["workload"] = Workload.from_dict(data["workload"])
         values["nodes"] = tuple(Node(**node) for node in data["nodes"])
@@ -165,16 +165,18 @@ class Settings:
 def settings_for(
     test: str | Sequence[str | bytes], *, payload: int = 3, **options: Any
 ) -> Settings:
-    """The settings of a run.
+    """Build the settings for a named test or a custom command.
 
     Args:
-        test: the name of a default test ("SET", "lrange_100", ...), or the words of a command.
-        payload: size of the values written, in bytes.
-        **options: fields of `Settings`. A `duration_s` without `requests` lifts the limit on these.
+        test: The name of a default test ("SET", "lrange_100", ...), or a command as a list of
+            words.
+        payload: The size of the written values, in bytes.
+        **options: Fields of `Settings`. With `duration_s` and no `requests`, the number of requests
+            is unlimited.
 
     Raises:
-        ValueError: no test has that name, or an option is out of its range.
-        TypeError: an option is unknown.
+        ValueError: If the test is unknown, or an option is out of range.
+        TypeError: If an option is unknown.
     """
     if "duration_s" in options:
         options.setdefault("requests", None)
@@ -182,7 +184,7 @@ def settings_for(
         return Settings(workload=Workload.command(test), **options)
     random_keys = options.get("keyspace") is not None
     found = default_tests([test], Payloads().take(payload), random_keys=random_keys)
-    # "lrange_100" also selects the LPUSH that fills the list: the last one is the one meant.
+    # "lrange_100" also selects the LPUSH that fills the list, so take the last workload.
     workload = next(reversed(list(found)), None)
     if workload is None:
         message = f"no test is called {test!r}; give a command as a list of words, or one of "
@@ -191,7 +193,7 @@ def settings_for(
 
 
 def share(settings: Settings, processes: int) -> list[Settings]:
-    """Split a run into `processes` runs that amount to it together, each with a seed of its own."""
+    """Split a run into parts for up to `processes` processes, each with its own seed."""
     parts = []
     for index in range(min(processes, settings.clients)):
         count = min(processes, settings.clients)
@@ -219,14 +221,14 @@ def _part(whole: int, count: int, index: int) -> int:
 
 @dataclass(frozen=True)
 class Prefix:
-    """What a connection says first: the bytes and how many replies they get."""
+    """The bytes that a new connection sends first, and the number of replies that they get."""
 
     data: bytes
     replies: int
 
 
 def prefix(settings: Settings) -> Prefix:
-    """The commands that introduce a connection."""
+    """Return the setup commands for a new connection."""
     commands: list[list[bytes]] = []
     if settings.password is not None:
         commands.append(auth_words(settings))
@@ -240,11 +242,11 @@ def prefix(settings: Settings) -> Prefix:
 
 
 def auth_words(settings: Settings) -> list[bytes]:
-    """The AUTH command."""
+    """Return the AUTH command as a list of words."""
     words = ["AUTH", *([settings.username] if settings.username else []), settings.password or ""]
     return [word.encode("utf-8", "surrogateescape") for word in words]
 
 
 def kind_of(error: str) -> str:
-    """The kind of an error reply: its first word."""
+    """Return the kind of an error reply, which is its first word."""
     return error.split(" ", 1)[0] or "error"

@@ -1,8 +1,8 @@
-"""The same loops on plain asyncio, for simulated time and for tests.
+"""The benchmark's load loops on plain asyncio, for simulated time and for tests.
 
-Inside a simulated world there are no processes and no epoll, and time is the loop's. `coroutine`
-uses nothing but the running loop: its clock, its connections and its timers. It is slower than the
-generator by a factor of five or so, which costs nothing in virtual time.
+A simulated world has no processes or epoll, and its time is the loop's. `run_async` uses only the
+running loop's clock, connections and timers. It is about five times slower than the generator,
+which costs nothing in virtual time.
 """
 
 from __future__ import annotations
@@ -39,19 +39,19 @@ async def coroutine(
     stop: asyncio.Event | None = None,
     **options: Any,
 ) -> Result:
-    """Run a benchmark on the running loop, in its time.
+    """Run a benchmark on the running event loop, using the loop's clock.
 
     Args:
-        test: the name of a default test, the words of a command, or whole settings.
-        on_window: called with every window as it ends.
-        stop: set it to end the run early.
-        **options: `payload` in bytes and the fields of `Settings`; TLS, Unix sockets, cluster mode
-            and `keepalive=False` are for the generator only.
+        test: The name of a default test, a command as a list of words, or a `Settings`.
+        on_window: Called with each window as it ends.
+        stop: An event that ends the run early when set.
+        **options: `payload` in bytes, and the fields of `Settings`. TLS, Unix sockets, cluster mode
+            and `keepalive=False` are only supported by the generator.
 
     Raises:
-        ConnectError: the server was not reached, or hung up under `stop_on_error`.
-        ReplyError: an error reply under `stop_on_error`.
-        ValueError: an option is out of its range or needs the generator.
+        ConnectError: If the server is unreachable, or disconnects under `stop_on_error`.
+        ReplyError: On an error reply under `stop_on_error`.
+        ValueError: If an option is out of range or needs the generator.
     """
     settings = test if isinstance(test, Settings) else settings_for(test, **options)
     if settings.tls or settings.unix_socket or settings.nodes or not settings.keepalive:
@@ -60,7 +60,7 @@ async def coroutine(
 
 
 class _Load:
-    """One run: its clients are tasks, its windows timers."""
+    """One benchmark run, with a task per client and a timer for the windows."""
 
     def __init__(
         self,
@@ -147,7 +147,7 @@ class _Load:
             self._record(due)
 
     async def _arrive(self) -> None:
-        """Let requests fall due, then close the door."""
+        """Queue requests as they come due, then signal the clients to finish."""
         deadline = self._settings.duration_s
         end = NEVER if deadline is None else self._begin + deadline
         for offset in arrivals(self._settings):
@@ -182,7 +182,7 @@ class _Load:
         return connection
 
     async def _exchange(self, connection: _Connection, size: int) -> bool:
-        """One batch and its replies; False if the connection broke, which then is a new one."""
+        """Send a batch and await its replies; on a broken connection, reopen and return False."""
         try:
             errors = await connection.ask(self._maker.batch(size), size)
         except OSError as error:
@@ -266,7 +266,7 @@ class _Load:
 
 
 class _Connection(asyncio.Protocol):
-    """A connection that asks for a number of replies and waits for all of them."""
+    """A connection that sends a batch and waits for a given number of replies."""
 
     def __init__(self, loop: asyncio.AbstractEventLoop) -> None:
         self._loop = loop
@@ -277,14 +277,14 @@ class _Connection(asyncio.Protocol):
         self._refusals: list[str] = []
 
     async def open(self, node: Node) -> None:
-        """Connect, again if need be; OSError if it cannot be."""
+        """Connect or reconnect; raise OSError on failure."""
         self._parser = ReplyParser()
         transport, _ = await self._loop.create_connection(lambda: self, node.host, node.port)
         assert isinstance(transport, asyncio.Transport)
         self._transport = transport
 
     async def ask(self, data: bytes, replies: int) -> list[str]:
-        """Send, and wait for so many replies; returns the texts of the errors among them."""
+        """Send data, wait for `replies` replies, and return the texts of any errors."""
         if not replies:
             return []
         if self._transport is None:
@@ -295,12 +295,12 @@ class _Connection(asyncio.Protocol):
         return await self._waiter
 
     def close(self) -> None:
-        """Hang up."""
+        """Abort the connection."""
         if self._transport is not None:
             self._transport.abort()
 
     def data_received(self, data: bytes) -> None:
-        """Count the replies that are complete now."""
+        """Count the complete replies, and wake the waiter after the last one."""
         for reply in self._parser.feed(data):
             if reply.kind == PUSH:
                 continue
@@ -311,7 +311,7 @@ class _Connection(asyncio.Protocol):
             self._waiter.set_result(self._refusals)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """Tell the one who waits."""
+        """Fail the pending request."""
         self._transport = None
         if self._waiter is not None and not self._waiter.done():
             self._waiter.set_exception(ConnectionResetError("Server closed the connection"))

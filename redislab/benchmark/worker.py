@@ -1,9 +1,8 @@
-"""The generator's process: settings in on stdin, windows and the result out on stdout.
+"""The generator's subprocess: reads settings from stdin, and writes results to stdout.
 
-One line of JSON each way: first the settings come in; then `{"window": ...}` goes out for every
-window, at the end `{"result": ...}` or `{"error": [kind, message]}`. Anything more on stdin asks
-the run to stop; so does its end, which is how a worker notices that its parent is gone and why none
-outlives it.
+Each message is one line of JSON. The settings come first; the worker then writes `{"window": ...}`
+for each window, and finally `{"result": ...}` or `{"error": [kind, message]}`. Further input or EOF
+on stdin stops the run, so a worker never outlives its parent.
 
 Run as `python -m redislab.benchmark.worker`.
 """
@@ -28,8 +27,8 @@ STDIN, STDOUT = 0, 1
 
 
 def main() -> int:
-    """Read settings, run, write; returns the exit code."""
-    # An interrupt at the keyboard is for the parent, which then ends this process.
+    """Read the settings, run the load, write the result, and return the exit code."""
+    # Leave Ctrl-C to the parent, which then ends this process.
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     try:
         settings = Settings.from_dict(json.loads(_read_line()))
@@ -46,7 +45,7 @@ def main() -> int:
 
 
 def _refresher(settings: Settings) -> Refresh:
-    """Asks the nodes of a cluster, one after the other, for the masters of now."""
+    """Return a function that asks each cluster node in turn for the current masters."""
 
     def refresh(error: str) -> tuple[Node, ...]:
         sys.stderr.write(
@@ -71,7 +70,7 @@ def _send(message: dict[str, Any]) -> None:
 
 
 def _read_line() -> bytes:
-    """One line from stdin and not a byte more, so that what follows still wakes the poller."""
+    """Read exactly one line from stdin, so that later input still wakes the poller."""
     line = bytearray()
     while not line.endswith(b"\n"):
         data = os.read(STDIN, 1)

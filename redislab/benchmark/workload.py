@@ -1,11 +1,10 @@
-"""What is sent: redis-benchmark's default tests, and a command of the reader's own.
+"""Benchmark workloads: redis-benchmark's default tests, and custom commands.
 
-The requests are the bytes that redis-benchmark 7.0 puts on the wire: the same keys
-(`key:__rand_int__`, `mylist`, `myset`, `myhash`, `myzset`), the same payload out of the same little
-generator, the inline `PING`. With a key space (`-r`) every `__rand_int__` becomes a random number
-of twelve digits in each request; without one it is sent as it stands, so that all requests use one
-key. In cluster mode a `{tag}` after the key's first word is replaced by a tag that hashes to a slot
-of the node asked.
+The requests are byte for byte those of redis-benchmark 7.0: the same keys (`key:__rand_int__`,
+`mylist`, `myset`, `myhash`, `myzset`), the same payload from the same generator, and the inline
+`PING`. With a key space (`-r`), every `__rand_int__` becomes a random twelve-digit number in each
+request; without one it is sent literally, so all requests use one key. In cluster mode, a `{tag}`
+after the key's first word is replaced by a tag that hashes to a slot of the target node.
 
 Follows `src/redis-benchmark.c` of Redis 7.0 (`main`, `genBenchmarkRandomData`,
 `randomizeClientKey`).
@@ -24,13 +23,13 @@ TAG = b"{tag}"
 
 @dataclass(frozen=True)
 class Workload:
-    """One kind of request.
+    """The request that a benchmark sends repeatedly.
 
     Attributes:
-        title: its name in the report.
-        request: the bytes of one request, placeholders included.
-        payload_bytes: what the report calls payload: the size of a value, or of a whole command of
-            the reader's own.
+        title: Its name in the report.
+        request: The bytes of one request, including placeholders.
+        payload_bytes: The payload size in the report: that of a value, or of a whole custom
+            command.
     """
 
     title: str
@@ -39,10 +38,10 @@ class Workload:
 
     @classmethod
     def command(cls, words: Sequence[str | bytes], last: bytes | None = None) -> Workload:
-        """A command of the reader's own; `last` is one more argument, left out of the title.
+        """Create a workload for a custom command; `last` is an extra argument not in the title.
 
         Raises:
-            ValueError: there are no words.
+            ValueError: If `words` is empty.
         """
         raw = [w if isinstance(w, bytes) else w.encode("utf-8", "surrogateescape") for w in words]
         if not raw:
@@ -52,7 +51,7 @@ class Workload:
         return cls(title, request, len(request))
 
     def to_dict(self) -> dict[str, Any]:
-        """Plain data for JSON; `from_dict` reads it."""
+        """Return JSON-compatible data that `from_dict` accepts."""
         return {
             "title": self.title,
             "request": self.request.decode("latin-1"),
@@ -61,7 +60,7 @@ class Workload:
 
     @classmethod
     def from_dict(cls, data: dict[str, Any]) -> Workload:
-        """What `to_dict` made."""
+        """Build a workload from the output of `to_dict`."""
         return cls(data["title"], data["request"].encode("latin-1"), data["payload_bytes"])
 
 
@@ -128,18 +127,18 @@ _DEFAULTS: tuple[_Default, ...] = (
     ),
 )
 
-# Every name that -t knows, in the order of the tests.
+# All names that -t accepts, in the order of the tests.
 TESTS: tuple[str, ...] = tuple(dict.fromkeys(name for test in _DEFAULTS for name in test.names))
 
 
 class Payloads:
-    """The values that redis-benchmark writes: characters from `0` to `o`, always the same ones."""
+    """redis-benchmark's deterministic payload generator, with characters from `0` to `o`."""
 
     def __init__(self) -> None:
         self._state = 1234
 
     def take(self, size: int) -> bytes:
-        """The next `size` bytes of the sequence."""
+        """Return the next `size` bytes of the sequence."""
         out = bytearray(size)
         state = self._state
         for index in range(size):
@@ -156,13 +155,13 @@ def default_tests(
     random_keys: bool = False,
     cluster: bool = False,
 ) -> Iterator[Workload]:
-    """The default tests that are selected, in redis-benchmark's order.
+    """Yield the selected default tests, in redis-benchmark's order.
 
     Args:
-        names: what -t lists, in any case; None for all. Names that no test has select nothing.
-        payload: the value that the writing tests write.
-        random_keys: whether there is a key space, which makes ZADD's scores random too.
-        cluster: whether keys carry a `{tag}`.
+        names: The names from -t, case-insensitive; None selects all. Unknown names are ignored.
+        payload: The value for the tests that write.
+        random_keys: Whether a key space is set, which also randomizes ZADD's scores.
+        cluster: Whether keys include a `{tag}`.
     """
     chosen = None if names is None else {name.lower() for name in names}
     tag = b":" + TAG if cluster else b""
@@ -176,25 +175,25 @@ def default_tests(
 
 
 def encode(words: Sequence[bytes]) -> bytes:
-    """A command as a RESP array of bulk strings."""
+    """Encode a command as a RESP array of bulk strings."""
     parts = [b"*%d\r\n" % len(words)]
     parts += [b"$%d\r\n%b\r\n" % (len(word), word) for word in words]
     return b"".join(parts)
 
 
 def new_random(seed: int) -> Random:
-    """The random numbers of one run's keys."""
+    """Return the random number generator for one run's keys."""
     return Random(f"keys {seed}")
 
 
 class RequestMaker:
-    """Makes the bytes of a batch of requests.
+    """Builds the bytes of request batches.
 
     Args:
-        request: one request, placeholders included.
-        keyspace: how many random numbers there are; None sends placeholders as they stand.
-        random: where the numbers come from.
-        tag: what replaces `{tag}`, five bytes long like it; None sends it as it stands.
+        request: One request, including placeholders.
+        keyspace: The number of distinct random numbers; None sends placeholders literally.
+        random: The random number generator.
+        tag: The five-byte replacement for `{tag}`; None sends it literally.
     """
 
     def __init__(
@@ -212,7 +211,7 @@ class RequestMaker:
         return not self._holes
 
     def batch(self, size: int) -> bytes:
-        """The bytes of `size` requests, with new random numbers."""
+        """Return the bytes of `size` requests, with new random numbers."""
         template = self._batches.get(size)
         if template is None:
             template = self._batches[size] = self._template(size)

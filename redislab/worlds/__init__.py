@@ -1,17 +1,17 @@
-"""The three worlds that run nodes: `sim`, `live` and `redis`.
+"""The three worlds (backends) that run nodes: `sim`, `live` and `redis`.
 
-Read `base.py` first: it is the seam that labs lean on. `common.py` is what all three do alike,
-`sim/` the simulator. `real.py` is what the two real worlds share: `live.py` runs nodes of ours on
-one background thread, `redis.py` starts the real programs, and one lab can have both. `programs.py`
-finds the real server and knows its version.
+Read `base.py` first: it defines the interface that labs depend on. `common.py` has the code that
+all three share, and `sim/` is the simulator. `real.py` has the code that the two real worlds share:
+`live.py` runs redislab nodes on one background thread, `redis.py` starts the real programs, and one
+lab can mix both. `programs.py` finds the real server and detects its version.
 
-In the real worlds `ports.py` draws ports that no connection of another program can take meanwhile,
-and `routes.py` tells how hosts find each other. A fault gets between two of them through a
-`relay.py`. `proxies.py` and `clusters.py` have what only those need. `provided.py` runs functions
-of a lab as programs of its nodes, and `floating.py` is an address that moves between hosts.
+In the real worlds, `ports.py` allocates ports that another program's connections cannot take in the
+meantime, and `routes.py` routes connections between hosts. Network faults are injected by
+`relay.py`. `proxies.py` and `clusters.py` support proxies and cluster clients. `provided.py` runs a
+lab's functions as scripts for its nodes, and `floating.py` models a floating IP address.
 
-`clock.py` puts a user's `time` and `datetime` on a lab's clock, and `progress.py` reports on long
-runs.
+`clock.py` makes a user's `time` and `datetime` follow a lab's clock, and `progress.py` reports the
+progress of long runs.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from redislab.worlds.base import World
 
 WORLDS = ("sim", "live", "redis")
-# Where their classes are, each imported when it is first asked for.
+# Import paths of the world classes, which are imported lazily.
 _CLASSES = {
     "sim": "redislab.worlds.sim.world:SimWorld",
     "live": "redislab.worlds.live:LiveWorld",
@@ -36,21 +36,21 @@ __all__ = ["WORLDS", "make_world", "options_of"]
 
 
 def make_world(name: str, *, seed: int = 0, **options: Any) -> World:
-    """A new world.
+    """Create a world by name.
 
     Args:
         name: "sim", "live" or "redis".
-        seed: of everything random in it. Real time has its own mind: in `live` and `redis` the
-            seed reaches what the nodes draw, and no further.
-        options: further options of that world; see its class. Two are taken by every world, and
-            change nothing where there is nothing to change: `own_process` (in `live`, each node is
-            a program of its own, so that it can be measured) and `relayed` (in `live` and `redis`,
-            faults can be put between two nodes).
+        seed: The seed for all randomness. In `live` and `redis` it only covers the nodes' random
+            numbers; timing is not deterministic.
+        options: Further options; see the world's class. Every world accepts these two, and ignores
+            them where they do not apply: `own_process` (in `live`, run each node in a separate
+            process so that it can be measured) and `relayed` (in `live` and `redis`, allow network
+            faults between two nodes).
 
     Raises:
-        ValueError: if there is no such world.
-        TypeError: if it has no such option.
-        ProgramMissingError: if `redis` finds no redis-server.
+        ValueError: If the world is unknown.
+        TypeError: If an option is unknown.
+        ProgramMissingError: If the `redis` world finds no redis-server.
     """
     if name not in WORLDS:
         raise ValueError(f"there is no world {name!r}; the worlds are {', '.join(WORLDS)}")
@@ -69,7 +69,7 @@ def make_world(name: str, *, seed: int = 0, **options: Any) -> World:
 
 
 def options_of(name: str, *, own_process: bool = False) -> list[str]:
-    """The names of the options that a world takes beside its seed."""
+    """Return the names of the options that a world accepts, other than `seed`."""
     return ["own_process", *_options_of(_class_of(name, own_process=own_process))]
 
 
@@ -81,7 +81,7 @@ def _class_of(name: str, *, own_process: bool) -> Any:
 
 
 def _options_of(kind: Any) -> list[str]:
-    """What a class of worlds takes by name, its bases included."""
+    """Return the keyword-only parameters of a world class and its bases, except `seed`."""
     found = [each for base in kind.__mro__ for each in signature(base).parameters.values()]
     named = dict.fromkeys(each.name for each in found if each.kind is each.KEYWORD_ONLY)
     return [name for name in named if name != "seed"]

@@ -1,10 +1,10 @@
-"""The background thread of the real worlds, and the event loop in it.
+"""The background thread and event loop of the real worlds.
 
-The loop is uvloop's where that is installed, else asyncio's own. On top of it stands what lets one
-of several nodes in one loop be stopped or killed as if it were a process: every connection, timer
-and task is known by its owner, which a context variable tells (asyncio copies it into whatever a
-node starts). Nothing of this is on the path of a request: a connection is noted when it is made,
-and hands its bytes straight to the node after that.
+The loop is uvloop's if installed, otherwise asyncio's. It is extended so that one of several nodes
+in the loop can be paused or killed like a process: every connection, timer and task is tracked by
+its owner, which is stored in a context variable (asyncio copies it into everything a node starts).
+This adds no cost per request: a connection is registered when it is made, and then delivers its
+bytes directly to the node.
 """
 
 from __future__ import annotations
@@ -37,7 +37,7 @@ except ImportError:
 
 
 class Owner:
-    """Who connections, timers and tasks belong to: one run of a node, or a lab's client."""
+    """The owner of connections, timers and tasks: one run of a node, or a lab's client."""
 
     def __init__(self, name: str) -> None:
         self.name = name
@@ -50,13 +50,13 @@ class Owner:
         self._deferred: list[tuple[Context, Callable[..., object], tuple[Any, ...]]] = []
 
     def context(self) -> Context:
-        """A context in which code belongs to this owner."""
+        """Return a context in which code belongs to this owner."""
         context = copy_context()
         context.run(OWNER.set, self)
         return context
 
     def adopt(self, transport: asyncio.Transport) -> None:
-        """Note a new connection."""
+        """Register a new connection."""
         self.transports.add(transport)
         if self.is_dead:
             transport.abort()
@@ -64,20 +64,20 @@ class Owner:
             asyncio.get_running_loop().call_soon(self._silence, transport)
 
     def fire(self, callback: Callable[..., object], *args: Any) -> None:
-        """A timer has gone off: now, when the owner goes on, or never."""
+        """Run a timer callback; defer it if the owner is paused, or drop it if dead."""
         if self.is_paused:
             self._deferred.append((copy_context(), callback, args))
         elif not self.is_dead:
             callback(*args)
 
     def pause(self) -> None:
-        """Read nothing and let no timer go off; the kernel keeps what comes."""
+        """Stop reading and defer timers; the kernel buffers incoming data."""
         self.is_paused = True
         for transport in list(self.transports):
             self._silence(transport)
 
     def resume(self) -> None:
-        """Go on with what has come and what was due meanwhile."""
+        """Resume reading, then run the timers that came due during the pause."""
         self.is_paused = False
         silenced, self._silenced = self._silenced, []
         for transport in silenced:
@@ -89,7 +89,7 @@ class Owner:
             context.run(after_reading, loop, partial(self.fire, callback, *args))
 
     def kill(self) -> None:
-        """Drop everything; the kernel tells the other sides."""
+        """Close all servers and connections and cancel all tasks; the kernel notifies the peers."""
         self.is_dead = True
         self.is_paused = False
         self._deferred.clear()
@@ -111,7 +111,7 @@ OWNER: ContextVar[Owner | None] = ContextVar("redislab_owner", default=None)
 
 
 class _Doorman(asyncio.Protocol):
-    """Notes a new connection for its owner, then hands it to the owner's protocol for good."""
+    """Registers a new connection with its owner, then hands it over to the real protocol."""
 
     def __init__(self, owner: Owner, protocol: asyncio.BaseProtocol) -> None:
         self.owner = owner
@@ -124,14 +124,14 @@ class _Doorman(asyncio.Protocol):
 
 
 class _OwnedLoop:
-    """What is added to an event loop; `make_loop` puts it in front of one.
+    """An event loop mixin that tracks owners; see `_make_loop_class`.
 
     Attributes:
-        routes: how hosts reach each other's nodes; None is straight.
+        routes: The routes between hosts, or None to connect directly.
     """
 
     routes: Routes | None = None
-    # The base loop's own timer; its call_at and call_later lean on each other.
+    # The base loop's timer method; its call_at and call_later call each other.
     _timer: Callable[..., asyncio.TimerHandle]
 
     def call_later(
@@ -191,14 +191,14 @@ class _OwnedLoop:
 
 
 class _Threadless:
-    """Keeps uvloop from starting threads of its own, which it does to look up addresses.
+    """A mixin that stops uvloop from starting its own threads for address lookups.
 
-    They end with the process, which waits for them. One that was forked has none of them, and
-    would crash then, or wait for good.
+    The process joins those threads at exit. A forked child does not have them, so it would crash or
+    hang.
     """
 
     async def getaddrinfo(self, host: Any, port: Any, **options: int) -> list[Any]:
-        """Look an address up: at once if it is one, else in a thread that Python knows."""
+        """Resolve a numeric address immediately, and a host name in a Python-managed thread."""
         look_up = partial(socket.getaddrinfo, host, port, **options)
         flags = options.get("flags", 0) | socket.AI_NUMERICHOST
         try:
@@ -214,7 +214,7 @@ class _Threadless:
         if not host or not isinstance(host, str):
             return await serve(protocol_factory, host, port, **options)
         found = await self.getaddrinfo(host, port, type=socket.SOCK_STREAM, flags=socket.AI_PASSIVE)
-        if len(found) > 1:  # a name of several addresses
+        if len(found) > 1:  # the name resolves to several addresses
             return await serve(protocol_factory, host, port, **options)
         family, *_, address = found[0]
         sock = socket.socket(family)
@@ -230,7 +230,7 @@ class _Threadless:
 
 
 def _make_loop_class() -> Any:
-    """An `_OwnedLoop` on top of uvloop's loop where that is installed, else of asyncio's."""
+    """Return a loop class that mixes `_OwnedLoop` into uvloop's loop if installed, or asyncio's."""
     if uvloop is not None:
 
         class UvLoop(_OwnedLoop, _Threadless, uvloop.Loop):  # type: ignore[misc]
@@ -253,7 +253,7 @@ class Background:
 
     def __init__(self, name: str) -> None:
         self.loop: Any = OwnedLoop()
-        # A loop holds its tasks by weak references only.
+        # A loop holds only weak references to its tasks.
         self._begun: set[asyncio.Task[Any]] = set()
         self._thread = threading.Thread(target=_run, args=(self.loop,), name=name, daemon=True)
         self._thread.start()
@@ -264,13 +264,13 @@ class Background:
         owner: Owner | None = None,
         timeout: float | None = None,
     ) -> T:
-        """Run a coroutine there, as code of an owner, and wait for its result.
+        """Run a coroutine on the loop thread, on behalf of an owner, and return its result.
 
-        An interrupt, or the end of `timeout` seconds, cancels it.
+        The coroutine is canceled on an interrupt or after `timeout` seconds.
 
         Raises:
-            TimeoutError: when it is not done in time.
-            RuntimeError: when called from the thread itself, which would wait for itself.
+            TimeoutError: If it does not finish in time.
+            RuntimeError: If called from the loop thread, which would deadlock.
         """
         if threading.current_thread() is self._thread or self.loop.is_closed():
             coroutine.close()
@@ -285,7 +285,7 @@ class Background:
             raise
 
     def check_outside(self) -> None:
-        """Raises RuntimeError in the thread itself, which would wait for itself."""
+        """Raise RuntimeError if called from the loop thread, where waiting would deadlock."""
         if threading.current_thread() is self._thread:
             raise RuntimeError(
                 "this code runs on the lab's own loop, so it cannot wait for the lab: `await` an"
@@ -293,14 +293,14 @@ class Background:
             )
 
     def do(self, action: Callable[[], object]) -> None:
-        """Do something there that waits for nothing, and return when it is done."""
+        """Run a non-blocking callable on the loop thread and wait for it to finish."""
         if threading.current_thread() is self._thread:
             action()
         else:
             self.call(_call(action))
 
     def settle(self, coroutine: Coroutine[Any, Any, object]) -> None:
-        """Run a coroutine there, and return when it is done; from there itself, begin it."""
+        """Run a coroutine to completion, or only schedule it if called from the loop thread."""
         if threading.current_thread() is self._thread:
             task = self.loop.create_task(coroutine)
             self._begun.add(task)
@@ -309,7 +309,7 @@ class Background:
             self.call(coroutine)
 
     def close(self) -> None:
-        """End everything in it, and the thread. May be called again."""
+        """Cancel all tasks and stop the thread. Idempotent."""
         if self.loop.is_closed() or threading.current_thread() is self._thread:
             return
         with contextlib.suppress(RuntimeError):

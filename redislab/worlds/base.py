@@ -1,11 +1,11 @@
-"""What every world is: the protocol that a lab leans on, and the plain data that crosses it.
+"""The `World` protocol that labs depend on, and the data types that it uses.
 
-A world runs Redis nodes, owns their time, and does them harm when asked to. The same node code
-runs in three of them (`sim`, `live`, `redis`), and whoever stands above this file cannot tell
-which one it has: labs use a `World` and nothing else.
+A world runs Redis nodes, controls their time and injects faults. The same node code runs in three
+worlds (`sim`, `live`, `redis`), and higher layers do not depend on which: labs use only the `World`
+protocol.
 
-The names that faults act on are names of *hosts*. Every node is a host of its own, and so is every
-client: `cut("client", "redis-6379")` cuts what runs between those two, whatever their addresses.
+Faults act on *hosts*, by name. Every node and every client is a separate host: `cut("client",
+"redis-6379")` cuts the traffic between those two, whatever their addresses.
 """
 
 from __future__ import annotations
@@ -26,18 +26,19 @@ T = TypeVar("T")
 Address = tuple[str, int]
 AnyClient = redis.Redis | redis.asyncio.Redis | redis.asyncio.RedisCluster
 
-# The host that a lab's clients live on unless they say otherwise.
+# The default host of a lab's clients.
 CLIENT = "client"
-# The host that a lab watches its nodes from: no fault of a scenario touches it.
+# The host from which a lab monitors its nodes. A scenario's faults never affect it.
 OBSERVER = "observer"
 
-# How often a lab's client tries again. redis-py's own ten retries, within and without the
-# connection, make a minute of silence of a paused node and ten of a cut: too long to watch.
+# The retry count of a lab's clients. With redis-py's default of ten retries, both inside and
+# outside the connection, a client blocks for a minute on a paused node and for ten minutes on a cut
+# link.
 CLIENT_RETRIES = 1
 
 State = Literal["running", "paused", "killed", "crashed", "stopped"]
 
-# What `cut` takes beside "a->b" and "b->a" with the names of the two hosts in their places.
+# The default direction of `cut`. The others are "a->b" and "b->a", also with the host names.
 BOTH = "both"
 
 # How far jumps may move a simulated clock, in seconds. Further ahead, a float is too coarse for
@@ -49,25 +50,25 @@ MAX_CLUSTER_JUMP_AHEAD = 2_500_000_000
 
 
 class WorldError(Exception):
-    """A world cannot do what was asked of it; the message says why and what to do."""
+    """An operation failed in a world; the message explains why and what to do."""
 
 
 class ProgramMissingError(WorldError):
-    """A real program is not installed; the message names the package that has it."""
+    """A real program is not installed; the message names the package that provides it."""
 
 
 @dataclass(frozen=True, slots=True)
 class NodeSpec:
-    """What a node should be.
+    """The specification of a node to start.
 
     Attributes:
-        name: the name of its host, such as "redis-6379"; made from the port when empty.
-        config: directives of its configuration file by name, each with what stands behind its
-            name, or with a tuple of that for a directive that has several lines. A port of "0" or
-            none means a free one. Of a proxy, see `proxies.py`.
-        program: which program it is: "redis", "sentinel" or "proxy".
-        real: whether it is the real program or ours; None is what the world's nodes are. `live`
-            and `redis` run both kinds side by side, `sim` only ours.
+        name: The host name, such as "redis-6379"; derived from the port if empty.
+        config: Configuration file directives, mapped to their arguments, or to a tuple for a
+            directive with several lines. A missing port or "0" selects a free port. For proxies,
+            see `proxies.py`.
+        program: "redis", "sentinel" or "proxy".
+        real: Whether to run the real program instead of redislab's; None uses the world's default.
+            `live` and `redis` can mix both kinds, while `sim` runs only redislab's.
     """
 
     name: str = ""
@@ -78,7 +79,7 @@ class NodeSpec:
 
 @dataclass(frozen=True, slots=True)
 class NodeHandle:
-    """A node of a lab. Its `str` is its name, so it can be given wherever a name is asked for."""
+    """A reference to a node. Its `str` is its name, so it is accepted wherever a name is."""
 
     name: str
     host: str
@@ -90,13 +91,13 @@ class NodeHandle:
 
 @dataclass(frozen=True, slots=True)
 class Event:
-    """Something that happened to a lab.
+    """An event in a lab's journal.
 
     Attributes:
-        time: seconds since the lab began, on the lab's clock.
-        node: the host that it happened to; empty for the network as a whole.
-        kind: what happened, in a word: "start", "kill", "cut" ...
-        detail: the rest, for a reader.
+        time: Seconds since the lab started, on the lab's clock.
+        node: The affected host, or empty for the whole network.
+        kind: The event type: "start", "kill", "cut" ...
+        detail: Human-readable details.
     """
 
     time: float
@@ -110,8 +111,9 @@ class LogLine:
     """A line of a node's log.
 
     Attributes:
-        time: seconds since the lab began, on the lab's clock; the line itself has the node's own.
-        text: the line, without its end.
+        time: Seconds since the lab started, on the lab's clock. The timestamp in the text is from
+            the node's clock.
+        text: The line, without the line terminator.
     """
 
     time: float
@@ -119,7 +121,7 @@ class LogLine:
 
 
 class Journal(Protocol):
-    """What a world wrote down, in the order in which it happened."""
+    """A world's chronological record of events."""
 
     @property
     def events(self) -> list[Event]:
@@ -127,19 +129,19 @@ class Journal(Protocol):
         ...
 
     def to_json(self) -> str:
-        """All of it as one JSON text."""
+        """Serialize the journal as JSON."""
         ...
 
 
 class Record(Protocol):
-    """What is known of a world, also when it is closed.
+    """The read-only part of a world, which remains available after it is closed.
 
-    Names are those of hosts. Every method that takes one raises KeyError for a name that is not
-    known. Seconds are those of the world's clock: virtual in `sim`, real in `live` and `redis`.
+    Names are host names; every method raises KeyError for an unknown name. Times are on the world's
+    clock: virtual in `sim`, real in `live` and `redis`.
 
     Attributes:
         name: "sim", "live" or "redis".
-        began_at: when the world began, in seconds since the epoch, by the nodes' clocks.
+        began_at: The world's start time in seconds since the epoch, on the nodes' clocks.
     """
 
     name: str
@@ -147,12 +149,12 @@ class Record(Protocol):
 
     @property
     def now(self) -> float:
-        """Seconds since the world began; one that is closed stands still."""
+        """Seconds since the world started. The clock stops when the world is closed."""
         ...
 
     @property
     def journal(self) -> Journal:
-        """What happened; in `sim` also every message."""
+        """The journal of events; in `sim` it also has every message."""
         ...
 
     @property
@@ -162,182 +164,182 @@ class Record(Protocol):
 
     @property
     def server(self) -> Server:
-        """What a server or Sentinel is here that is not asked to be of the other kind."""
+        """The server implementation and version that servers and Sentinels use by default."""
         ...
 
     @property
     def hosts(self) -> tuple[str, ...]:
-        """Every host that a fault can be put beside: "client", wherever else clients are, nodes."""
+        """The hosts that faults can target: "client", other client hosts, and the nodes."""
         ...
 
     def state(self, name: str) -> State:
-        """How a node is, as far as the world did it itself."""
+        """Return a node's state, as set by the world's own actions."""
         ...
 
     def server_of(self, name: str) -> Server | None:
-        """Which server or Sentinel a node is; None for a proxy."""
+        """Return the implementation and version of a server or Sentinel, or None for a proxy."""
         ...
 
     def log(self, name: str) -> str:
-        """The text of a node's log."""
+        """Return the text of a node's log."""
         ...
 
     def log_lines(self, name: str, since: int = 0) -> list[LogLine]:
-        """The lines of a node's log, over all of its runs, but the first `since`."""
+        """Return a node's log lines across all restarts, skipping the first `since`."""
         ...
 
 
 class World(Record, Protocol):
-    """Runs nodes, owns their time, and does them harm."""
+    """A backend that runs nodes, controls their time and injects faults."""
 
     def start(self, spec: NodeSpec) -> NodeHandle:
-        """Start a node and wait until it listens; raises OSError or WorldError if it does not."""
+        """Start a node and wait until it listens; raise OSError or WorldError on failure."""
         ...
 
     def kill(self, name: str) -> None:
-        """`kill -9`: the process is gone at once, its host's kernel closes its connections."""
+        """Kill a node like `kill -9`; its host's kernel closes its connections."""
         ...
 
     def power_off(self, name: str, kept: float | None = None) -> None:
-        """The node's host loses power: nobody is told, and what was not synced may be lost.
+        """Cut the power of a node's host. Peers are not notified, and unsynced data may be lost.
 
         Args:
-            name: of the host.
-            kept: the share of what was not synced that has reached its disk by itself; None leaves
-                it to chance.
+            name: The host name.
+            kept: The fraction of unsynced data that reached the disk anyway; None picks it at
+                random.
 
         Raises:
-            WorldError: in the real worlds, which cannot take the power of their own machine.
+            WorldError: In the real worlds, which cannot power off their own machine.
         """
         ...
 
     def restart(self, name: str, *, wipe: bool = False) -> None:
-        """Start a node again with its spec, at the same address; kills it first if it runs.
+        """Restart a node with its spec at the same address, killing it first if it is running.
 
-        Its files are as it left them, its configuration file with whatever it has rewritten in
-        it. If `wipe` says so, all but that one are gone.
+        Its files are preserved, including any rewrites of its configuration file. With `wipe`, all
+        files except the configuration file are deleted.
         """
         ...
 
     def reload(
         self, names: Sequence[str], config: Mapping[str, str | tuple[str, ...]], why: str = ""
     ) -> None:
-        """Give proxies another configuration, all of them or none.
+        """Apply a new configuration to proxies, either to all of them or to none.
 
-        Ours is sent SIGHUP, and drops no client; one that is paused reads its file when it goes
-        on. nutcracker knows no such signal: it is started again, and its clients lose their
-        connections. One of either kind that is down finds the file when it is started.
+        A redislab proxy gets SIGHUP and keeps its clients; if paused, it reads the file when it
+        resumes. nutcracker does not support that signal, so it is restarted and its clients are
+        disconnected. A proxy that is down reads the file when it starts.
 
         Args:
-            names: of the proxies.
-            config: as a spec has it (see `proxies.py`), in place of the present one.
-            why: what the events say of it.
+            names: The proxy names.
+            config: The replacement configuration, in the format of a spec (see `proxies.py`).
+            why: The reason, recorded in the events.
 
         Raises:
-            WorldError: a node is no proxy, or nutcracker would not take its file; the message has
-                its words. Then nothing has changed.
+            WorldError: If a node is not a proxy, or nutcracker rejects the file (the message quotes
+                its error). Nothing is changed in that case.
         """
         ...
 
     def provide(self, name: str, call: Callable[[Sequence[str]], int]) -> str:
-        """Provide a program for nodes that run programs, as a Sentinel does at events.
+        """Register a function as a script that nodes can run, as Sentinel does on events.
 
         Args:
-            name: of the program.
-            call: what it does. It gets the arguments, the path first, and returns the exit code.
+            name: The script's name.
+            call: The function. It takes the arguments, path first, and returns the exit code.
 
         Returns:
-            The path.
+            The script's path.
         """
         ...
 
     def pause(self, name: str) -> None:
-        """`SIGSTOP`: the process stands still, its connections stay open and silent."""
+        """Suspend a node like `SIGSTOP`; its connections stay open but unresponsive."""
         ...
 
     def resume(self, name: str) -> None:
-        """`SIGCONT`: the process goes on, and finds that time has passed."""
+        """Resume a node like `SIGCONT`; its clock has advanced during the pause."""
         ...
 
     def cut(self, a: str, b: str, direction: str = BOTH) -> None:
-        """Let nothing through between two hosts: "both" ways, or only "a->b" or "b->a"."""
+        """Block traffic between two hosts, in "both" directions or only "a->b" or "b->a"."""
         ...
 
     def partition(self, sides: Sequence[Sequence[str]]) -> None:
-        """Let nothing through between any two hosts of different sides; one event tells of it."""
+        """Block all traffic between hosts on different sides, recorded as a single event."""
         ...
 
     def delay(self, a: str, b: str, seconds: float, jitter: float = 0.0) -> None:
-        """Add one-way latency between two hosts, both ways, and up to `jitter` seconds more."""
+        """Add one-way latency between two hosts in both directions, plus up to `jitter` seconds."""
         ...
 
     def drop(self, a: str, b: str) -> None:
-        """Lose what is under way between two hosts: their connections break, new ones may stand."""
+        """Discard in-flight data between two hosts and break their connections; new ones work."""
         ...
 
     def heal(self, a: str | None = None, b: str | None = None) -> None:
-        """Undo every cut and every delay, or those between two hosts, both ways."""
+        """Remove all cuts and delays, or only those between two hosts, in both directions."""
         ...
 
     def add_address(self, name: str, nodes: Sequence[str]) -> NodeHandle:
-        """Add an address that several nodes may have; see `floating.py`. Clients can use it.
+        """Add a floating address that clients can connect to; see `floating.py`.
 
         Args:
-            name: of the address.
-            nodes: those that may have it. None has it yet.
+            name: The name of the address.
+            nodes: The nodes that may hold it. Initially none does.
         """
         ...
 
     def hold(self, name: str, node: str, *, holds: bool) -> None:
-        """Give a node's host a floating address, or take it away. Other hosts are not told."""
+        """Add or remove a floating address on a node's host, without notifying other hosts."""
         ...
 
     def announce(self, name: str, node: str) -> None:
-        """Send gratuitous ARP: all hosts that hear a node send there what is for an address."""
+        """Send gratuitous ARP, so that the hosts that receive it route the address to `node`."""
         ...
 
     def send(self, source: str, target: str, data: bytes, arrived: Callable[[bytes], None]) -> None:
-        """Send a datagram from one host to another; for code on the world's loop.
+        """Send a datagram from one host to another. Must be called on the world's loop.
 
         Args:
-            source: the host that sends it.
-            target: the host that gets it.
-            data: its bytes.
-            arrived: called with them when they arrive. What is lost is not sent again.
+            source: The sending host.
+            target: The receiving host.
+            data: The payload.
+            arrived: Called with the payload on delivery. Lost datagrams are not retransmitted.
         """
         ...
 
     def client(self, node: str, at: str = CLIENT, **options: Any) -> redis.Redis:
-        """A stock blocking client of a node, on host `at`."""
+        """Return a stock blocking redis-py client for a node, running on host `at`."""
         ...
 
     def async_client(self, node: str, at: str = CLIENT, **options: Any) -> redis.asyncio.Redis:
-        """A stock asyncio client of a node, on host `at`."""
+        """Return a stock asyncio redis-py client for a node, running on host `at`."""
         ...
 
     def connections(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
-        """The class of a blocking client's connections on a host, for a pool of one's own.
+        """Return the blocking connection class for a host, for use in a custom pool.
 
         Args:
-            at: the host.
-            options: of the pool; what is missing in them is put in.
+            at: The host.
+            options: The pool's options. Missing defaults are added in place.
         """
         ...
 
     def async_connections(self, at: str, options: dict[str, Any]) -> type[redis.asyncio.Connection]:
-        """The same for an asyncio client."""
+        """Return the asyncio connection class for a host; see `connection_class`."""
         ...
 
     def keep(self, client: AnyClient) -> None:
-        """Close a client of such a pool with the world, and not before."""
+        """Keep a client with a custom pool alive, and close it when the world closes."""
         ...
 
     def check_thread(self) -> None:
-        """In a world without threads, warn or raise RuntimeError if this is a second one."""
+        """In a single-threaded world, warn or raise RuntimeError if called from another thread."""
         ...
 
     def check_idle(self) -> None:
-        """Raises RuntimeError in the world's own loop, where nobody can wait for the world."""
+        """Raise RuntimeError if called from the world's own loop, where blocking is impossible."""
         ...
 
     def run(self, coroutine: Coroutine[Any, Any, T], timeout: float | None = None) -> T:
@@ -345,43 +347,43 @@ class World(Record, Protocol):
         ...
 
     def run_for(self, seconds: float) -> None:
-        """Let that much time pass."""
+        """Let `seconds` pass on the world's clock."""
         ...
 
     def run_until(self, moment: float) -> None:
-        """Let time pass up to a moment of the world's clock that is yet to come."""
+        """Let time pass until a future moment on the world's clock."""
         ...
 
     def put_off(self, seconds: float, action: Callable[[], object]) -> None:
-        """Do something after so many seconds, unless the world is closed by then."""
+        """Call `action` after `seconds`, unless the world has been closed by then."""
         ...
 
     def files(self, name: str) -> dict[str, bytes]:
-        """The files in a node's `dir` and below: their paths from there, and their bytes."""
+        """Return the contents of all files under a node's `dir`, by relative path."""
         ...
 
     def put_files(self, name: str, files: Mapping[str, bytes]) -> None:
-        """Lay files into a node's `dir`, in place of those of their names."""
+        """Write files into a node's `dir`, replacing files with the same names."""
         ...
 
     def disk(self, name: str) -> SimDisk:
-        """A node's simulated disk; raises WorldError in the real worlds."""
+        """Return a node's simulated disk; raise WorldError in the real worlds."""
         ...
 
     def direct(self, name: str) -> Address:
-        """Where a node itself listens, past everything that a fault can be put into."""
+        """Return the address that a node listens on, bypassing fault injection."""
         ...
 
     def close(self) -> None:
-        """Stop everything and leave nothing behind. May be called again."""
+        """Stop all nodes and release all resources. Idempotent."""
         ...
 
 
 def directions(a: str, b: str, direction: str) -> list[tuple[str, str]]:
-    """The ordered pairs of hosts that a cut with this direction names.
+    """Return the (source, target) host pairs that a cut in this direction affects.
 
     Raises:
-        ValueError: for a direction that is neither "both" nor one of the two arrows.
+        ValueError: If the direction is neither "both" nor one of the two arrows.
     """
     arrows = {
         BOTH: [(a, b), (b, a)],
@@ -400,17 +402,17 @@ def directions(a: str, b: str, direction: str) -> list[tuple[str, str]]:
 
 
 def both_or_none(a: object, b: object) -> bool:
-    """Whether two hosts are named, and not none; raises ValueError for one of them."""
+    """Return whether both hosts are given; raise ValueError if only one is."""
     if (a is None) != (b is None):
         raise ValueError("a link has two ends: name both hosts, or none to mean every link")
     return a is not None
 
 
 def _real(told: object) -> float:
-    """A number, also one of numpy's; no number, as floats have it, for what is none."""
+    """Convert a real number (including numpy's) to float; return NaN for anything else."""
     try:
         return float(told) if isinstance(told, Real) else float("nan")
-    except OverflowError:  # an int beyond all floats
+    except OverflowError:  # an int too large for a float
         return float("nan")
 
 
@@ -427,27 +429,27 @@ def add_jump(total: float, seconds: float, *, in_cluster: bool) -> float:
 
 
 def check_span(seconds: float, name: str = "seconds") -> float:
-    """A length of time, checked; raises ValueError if it is negative or no number."""
+    """Validate and return a duration; raise ValueError unless it is finite and non-negative."""
     if not 0 <= _real(seconds) < float("inf"):
         raise ValueError(f"{name} is a number of seconds, zero or more, not {seconds!r}")
     return float(seconds)
 
 
 def check_share(share: float, name: str) -> None:
-    """Raises ValueError for a share that is none."""
+    """Raise ValueError unless the value is a number from 0 to 1."""
     if not 0 <= _real(share) <= 1:
         raise ValueError(f"{name} is a share from 0 to 1, not {share!r}")
 
 
 def check_rate(rate: float, what: str) -> float:
-    """How often a second something is done, checked; raises ValueError if that is never."""
+    """Validate and return a per-second rate; raise ValueError unless it is finite and positive."""
     if not 0 < _real(rate) < float("inf"):
         raise ValueError(f"rate is a number of {what} a second, above zero, not {rate!r}")
     return float(rate)
 
 
 def host_name(host: object) -> str:
-    """The name of a host, given as such or by a handle; raises TypeError for what is none."""
+    """Return a host's name, given a name or a handle; raise TypeError for anything else."""
     if not isinstance(host, str | NodeHandle) or not str(host):
         raise TypeError(f"a host is a name, such as {CLIENT!r}, or a node, not {host!r}")
     return str(host)

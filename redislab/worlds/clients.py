@@ -1,6 +1,6 @@
-"""redis-py's connections in the real worlds: they take the way that their host has to the node.
+"""redis-py connection classes for the real worlds, which follow their host's route to a node.
 
-What that way is, `routes.py` knows.
+The routes are defined in `routes.py`.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ Dial = Callable[[str, int], Dialing | None]
 
 
 class RoutedConnection(redis.Connection):
-    """redis-py's connection, from its host to wherever the way to the node begins."""
+    """A redis-py connection that follows its host's route to the node."""
 
     dial: Dial
 
@@ -35,7 +35,7 @@ class RoutedConnection(redis.Connection):
 
 
 class RoutedAsyncConnection(redis.asyncio.Connection):
-    """redis-py's asyncio connection, the same."""
+    """A redis-py asyncio connection that follows its host's route to the node."""
 
     dial: Dial
     _way: Dialing | None = None
@@ -48,7 +48,8 @@ class RoutedAsyncConnection(redis.asyncio.Connection):
         return {"host": host, "port": port, "local_addr": way.local}
 
     async def _connect(self) -> None:
-        # In the world's own loop it would be taken for a connection of the host "client".
+        # On the world's own loop, it would otherwise be routed as a connection of the host
+        # "client".
         before = OWNER.set(None)
         try:
             await super()._connect()  # type: ignore[no-untyped-call]
@@ -59,5 +60,5 @@ class RoutedAsyncConnection(redis.asyncio.Connection):
 
 
 def routed(base: type[Any], dial: Dial) -> type[Any]:
-    """A class of connections that find their way so."""
+    """Return a subclass of a connection class that looks up its routes with `dial`."""
     return type(f"Lab{base.__name__}", (base,), {"dial": staticmethod(dial)})

@@ -38,7 +38,7 @@ _REAL_TIME_PACKAGES = frozenset(
 
 
 class Clock(Protocol):
-    """What stands in for the real clock."""
+    """A replacement for the real clock."""
 
     def time(self) -> float:
         """Return the seconds since the epoch."""
@@ -56,7 +56,7 @@ class _Current(threading.local):
 
 _current = _Current()
 _lock = threading.Lock()
-_blocks = 0  # open in all threads
+_blocks = 0  # the number of active `use_clock` blocks in all threads
 
 
 @contextmanager
@@ -98,7 +98,7 @@ def _clock_for(caller: FrameType | None) -> Clock | None:
 
 
 class _Dispatcher:
-    """A function of `time`. Like a builtin, it is not bound when a class has it as an attribute."""
+    """A stand-in for a `time` function. Like a builtin, it is not bound as a class attribute."""
 
     def __init__(self, name: str, virtual: Callable[..., Any]) -> None:
         self.__name__ = self.__qualname__ = name

@@ -1,15 +1,15 @@
-"""A stock redis-py client of a cluster, in any world: its connections are the world's.
+"""Stock redis-py cluster clients that use a world's connections.
 
-Apart from its connections, the blocking client sleeps between its tries, and moves subscriptions to
-shard channels in a thread. In a simulation the first would let no time pass, and the second would
-run the loop while another thread runs it. There it gets a subclass that does neither. Other
-clients of the process are not affected.
+The blocking client sleeps between retries, and moves shard channel subscriptions in a thread. In a
+simulation, sleeping would not advance virtual time, and the thread would run the loop concurrently
+with another thread. So the simulation uses a subclass that does neither. Other clients in the
+process are not affected.
 
-From redis-py 8.2 on, both clients also limit how often they refresh their slot map. They get the
-world's clock for that, because by the wall clock a simulated failover is over before one is due.
-And they pick nodes at random. They get a seeded source for that, or one seed would have many
-histories. `Lab.clock` cannot do either job: it has no random source, and it belongs to a thread,
-while these belong to one client.
+Since redis-py 8.2, both clients also rate-limit their slot map refreshes. They use the world's
+clock for that, because a simulated failover ends before a refresh is due on the wall clock. They
+also pick nodes at random, so they get a seeded generator to keep runs deterministic. `Lab.clock`
+cannot do either job: it has no random source, and it applies to a thread, while these apply to one
+client.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from redislab.worlds.rebinding import methods_with_globals, subclass_with_global
 from redislab.worlds.sim.blocking import time_module
 from redislab.worlds.sim.client import Driver, SeededBackoff, SimConnection, SimRetry
 
-# `RedisCluster` gives these to its connections itself.
+# Options that `RedisCluster` sets on its connections itself.
 _ITS_OWN = ("retry",)
 _LOOP_CLOCK = SimpleNamespace(
     **vars(time) | {"monotonic": lambda: asyncio.get_running_loop().time()}
@@ -45,14 +45,14 @@ def cluster_client(
     options: Mapping[str, Any],
     retry: Retry | None = None,
 ) -> Any:
-    """A client that begins at a node, and whose connections are of a class.
+    """Return a cluster client with the given seed node and connection class.
 
-    The `retry` among the options is that of a connection. The argument says how often the client
-    tries another node; None leaves that to redis-py.
+    `options["retry"]` applies to each connection. The `retry` argument controls how often the
+    client tries another node; None uses redis-py's default.
     """
 
     class Pool(ConnectionPool):
-        """Of the connections to one node."""
+        """The connection pool for one node."""
 
         def __init__(self, **told: Any) -> None:
             given = {name: value for name, value in told.items() if name not in _ITS_OWN}
@@ -81,7 +81,7 @@ def async_cluster_client(
     options: Mapping[str, Any],
     seed: int = 0,
 ) -> Any:
-    """The same for asyncio, whose client has no argument for the class."""
+    """Return an asyncio cluster client, patched because it takes no connection class argument."""
     random = Random(f"cluster client/{seed}")
     client = redis.asyncio.RedisCluster(host, port, **options)
     for name, method in methods_with_globals(type(client), random=random).items():
@@ -94,10 +94,10 @@ def async_cluster_client(
 
 
 class _SimPubSub(ClusterPubSub):
-    """Subscriptions that follow their slots without a thread."""
+    """A pub/sub client whose subscriptions follow their slots without using a thread."""
 
     def on_slots_changed(self) -> None:
-        """The client has learned of other owners; redis-py logs what goes wrong here."""
+        """Resubscribe after the slot map changed; redis-py logs any exception raised here."""
         if self.shard_channels:
             self.reinitialize_shard_subscriptions()  # type: ignore[no-untyped-call]
 
@@ -112,11 +112,11 @@ def _adapt_manager(manager: Any, clock: SimpleNamespace, random: Random) -> None
 
 
 def _simulated(driver: Driver) -> type[RedisCluster]:
-    """The class of a blocking client that waits in virtual time."""
+    """Return a blocking cluster client class that waits in virtual time."""
     clock = time_module(driver)
 
     class SimPipeline(ClusterPipeline):
-        """It sends by itself what has failed in a batch."""
+        """A pipeline that waits in virtual time when it retries failed commands individually."""
 
         __init__ = with_globals(
             ClusterPipeline.__init__,
@@ -125,14 +125,14 @@ def _simulated(driver: Driver) -> type[RedisCluster]:
         _execute_command = with_globals(ClusterPipeline._execute_command, time=clock)
 
     class SimCluster(subclass_with_globals(RedisCluster, time=clock, random=driver.random)):  # type: ignore[misc]
-        """redis-py's own code, with another clock."""
+        """redis-py's `RedisCluster`, running on the virtual clock."""
 
         sim_driver = driver
         pipeline = with_globals(RedisCluster.pipeline, ClusterPipeline=SimPipeline)
         pubsub = with_globals(RedisCluster.pubsub, ClusterPubSub=_SimPubSub)
 
         def set_retry(self, retry: Retry) -> None:
-            """Transactions wait as this says."""
+            """Set the retry policy, so that transactions back off in virtual time."""
             self.retry = SimRetry(driver, retry._backoff, retry._retries, retry._supported_errors)
 
     return SimCluster

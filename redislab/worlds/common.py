@@ -1,7 +1,7 @@
-"""What is the same in all three worlds: names, and faults and clients by name.
+"""The base class of all three worlds: node lookup, fault injection and client creation.
 
-A client is redis-py's own with another class of connection. In `sim` that class runs the simulation
-(`sim/client.py`), in the real worlds it finds its way to the node (`clients.py`).
+A client is a stock redis-py client with a different connection class. In `sim`, that class drives
+the simulation (`sim/client.py`); in the real worlds, it follows a route to the node (`clients.py`).
 """
 
 from __future__ import annotations
@@ -36,15 +36,15 @@ from redislab.worlds.proxies import changed, is_proxy
 
 
 class Noting(Protocol):
-    """A journal that a world writes into."""
+    """A journal that a world writes events to."""
 
     def event(self, node: str, kind: str, detail: str = "") -> None:
-        """Write down that something happened just now."""
+        """Record an event at the current time."""
         ...
 
 
 class Kept(Protocol):
-    """What every world keeps of a node."""
+    """The data that every world stores about a node."""
 
     spec: NodeSpec
     handle: NodeHandle
@@ -55,11 +55,11 @@ NodeT = TypeVar("NodeT", bound=Kept)
 
 
 class CommonWorld(ABC, Generic[NodeT]):
-    """Nodes by name, the faults between hosts, and clients.
+    """The base class that manages nodes by name, faults between hosts, and clients.
 
     Args:
-        seed: of everything that is left to chance.
-        journal: where events are written.
+        seed: The seed for all randomness.
+        journal: The destination of events.
     """
 
     def __init__(self, seed: int, journal: Noting) -> None:
@@ -67,8 +67,8 @@ class CommonWorld(ABC, Generic[NodeT]):
         self._noting = journal
         self._nodes: dict[str, NodeT] = {}
         self._floating: dict[str, Floating] = {}
-        # Kept until the end: a client that the garbage collector closed would make the history of
-        # a simulation depend on when it runs.
+        # Clients are referenced until the world closes. If the garbage collector closed one, the
+        # simulation would depend on when it runs.
         self._clients: list[AnyClient] = []
 
     @property
@@ -78,16 +78,16 @@ class CommonWorld(ABC, Generic[NodeT]):
 
     @property
     def server(self) -> Server:
-        """What a node is that is not asked to be of the other kind."""
+        """The server implementation and version that nodes use by default."""
         return own_server()
 
     def server_of(self, name: str) -> Server | None:
-        """Which server or Sentinel a node is."""
+        """Return the implementation and version of a server or Sentinel, or None for a proxy."""
         return None if is_proxy(self._node(name).spec) else own_server()
 
     @property
     def hosts(self) -> tuple[str, ...]:
-        """The names of all hosts but the one that the lab watches from."""
+        """The names of all hosts except the observer."""
         return tuple(name for name in self._hosts() if name != OBSERVER)
 
     # -- proxies -------------------------------------------------------------------------------
@@ -95,7 +95,7 @@ class CommonWorld(ABC, Generic[NodeT]):
     def reload(
         self, names: Sequence[str], config: Mapping[str, str | tuple[str, ...]], why: str = ""
     ) -> None:
-        """Give proxies another configuration, all of them or none."""
+        """Apply a new configuration to proxies, either to all of them or to none."""
         found = [(node, changed(node.spec, config)) for node in map(self._node, names)]
         for node, spec in found:
             self._check_reload(node, spec)
@@ -107,14 +107,14 @@ class CommonWorld(ABC, Generic[NodeT]):
     # -- faults --------------------------------------------------------------------------------
 
     def cut(self, a: str, b: str, direction: str = BOTH) -> None:
-        """Let nothing through between two hosts."""
+        """Block traffic between two hosts."""
         self._check_link(a, b)
         for source, target in directions(a, b, direction):
             self._cut(source, target)
             self._noting.event("", "cut", f"{source} -> {target}")
 
     def partition(self, sides: Sequence[Sequence[str]]) -> None:
-        """Let nothing through between any two hosts of different sides."""
+        """Block all traffic between hosts on different sides."""
         self._check_hosts(*(host for side in sides for host in side))
         for one, other in permutations(sides, 2):
             for source, target in product(one, other):
@@ -134,13 +134,13 @@ class CommonWorld(ABC, Generic[NodeT]):
         self._noting.event("", "delay", f"{a} - {b}: {seconds:g} s one way{more}")
 
     def drop(self, a: str, b: str) -> None:
-        """Lose what is under way between two hosts, and break their connections."""
+        """Discard in-flight data between two hosts and break their connections."""
         self._check_link(a, b)
         self._noting.event("", "drop", f"{a} - {b}")
         self._drop(a, b)
 
     def heal(self, a: str | None = None, b: str | None = None) -> None:
-        """Undo every cut and every delay, or those between two hosts."""
+        """Remove all cuts and delays, or only those between two hosts."""
         if a is None or b is None:
             both_or_none(a, b)
             self._heal()
@@ -151,17 +151,17 @@ class CommonWorld(ABC, Generic[NodeT]):
             self._heal_one(source, target)
         self._noting.event("", "heal", f"{a} - {b}")
 
-    # -- addresses that move -------------------------------------------------------------------
+    # -- floating addresses -------------------------------------------------------------------
 
     def add_address(self, name: str, nodes: Sequence[str]) -> NodeHandle:
-        """Add an address that several nodes may have."""
+        """Add a floating address that the given nodes may hold."""
         self._check_new(name)
         handles = [self._node(each).handle for each in nodes]
         self._floating[name] = self._float(name, handles)
         return self._floating[name].handle
 
     def hold(self, name: str, node: str, *, holds: bool) -> None:
-        """Give a node's host a floating address, or take it away."""
+        """Add or remove a floating address on a node's host."""
         floating, host = self._floating[name], self._node(node).handle.name
         if holds:
             floating.take(host)
@@ -170,7 +170,7 @@ class CommonWorld(ABC, Generic[NodeT]):
         self._noting.event(host, "hold" if holds else "leave", name)
 
     def _handle(self, name: str) -> NodeHandle:
-        """The handle of a node or of a floating address."""
+        """Return the handle of a node or a floating address."""
         if str(name) in self._floating:
             return self._floating[str(name)].handle
         return self._node(name).handle
@@ -178,7 +178,7 @@ class CommonWorld(ABC, Generic[NodeT]):
     # -- clients -------------------------------------------------------------------------------
 
     def client(self, node: str, at: str = CLIENT, **options: Any) -> redis.Redis:
-        """A stock blocking client on host `at`."""
+        """Return a stock blocking client on host `at`."""
         _check_retry(options)
         handle = self._handle(node)
         client = stock_client(self.connections(at, options), handle.host, handle.port, options)
@@ -186,7 +186,7 @@ class CommonWorld(ABC, Generic[NodeT]):
         return client
 
     def async_client(self, node: str, at: str = CLIENT, **options: Any) -> redis.asyncio.Redis:
-        """A stock asyncio client on host `at`."""
+        """Return a stock asyncio client on host `at`."""
         _check_retry(options)
         handle = self._handle(node)
         connection = self.async_connections(at, options)
@@ -198,13 +198,14 @@ class CommonWorld(ABC, Generic[NodeT]):
         """Do nothing: any thread may use this world."""
 
     def keep(self, client: AnyClient) -> None:
-        """Close a client with the world, and not before.
+        """Keep a client alive, and close it when the world closes.
 
         Raises:
-            TypeError: redis-py's connections have no such option.
-            ValueError: a timeout is none.
+            TypeError: If redis-py's connections do not accept an option.
+            ValueError: If a timeout is invalid.
         """
-        # redis-py looks at them when it connects, and that may be in a task that nobody waits for.
+        # Validate the options early: redis-py only does when it connects, possibly in a task that
+        # is never awaited.
         pool = pool_of(client)
         options = pool.connection_kwargs
         for name in ("socket_timeout", "socket_connect_timeout"):
@@ -213,23 +214,23 @@ class CommonWorld(ABC, Generic[NodeT]):
         pool.connection_class(**options)
         self._clients.append(client)
 
-    # -- what each world does in its own way ------------------------------------------------------
+    # -- implemented by each world ------------------------------------------------------------
 
     @abstractmethod
     def _hosts(self) -> Iterable[str]:
-        """The names of all hosts."""
+        """Return the names of all hosts."""
 
     @abstractmethod
     def _check_reload(self, node: NodeT, spec: NodeSpec) -> None:
-        """Raises WorldError if a proxy would not take the file of a new spec."""
+        """Raise WorldError if a proxy would reject the configuration in a new spec."""
 
     @abstractmethod
     def _reload(self, node: NodeT) -> None:
-        """Write a proxy's file by its spec, and have it read."""
+        """Write a proxy's configuration file from its spec, and make the proxy reload it."""
 
     @abstractmethod
     def announce(self, name: str, node: str) -> None:
-        """Let a host that has a floating address tell all others."""
+        """Send gratuitous ARP for a floating address from a node's host."""
 
     @abstractmethod
     def send(self, source: str, target: str, data: bytes, arrived: Callable[[bytes], None]) -> None:
@@ -237,19 +238,19 @@ class CommonWorld(ABC, Generic[NodeT]):
 
     @abstractmethod
     def _float(self, name: str, handles: Sequence[NodeHandle]) -> Floating:
-        """A floating address for some nodes, which nobody has yet."""
+        """Create an unassigned floating address for the given nodes."""
 
     @abstractmethod
     def _cut(self, source: str, target: str) -> None:
-        """Let nothing through from one host to the other."""
+        """Block traffic from `source` to `target`."""
 
     @abstractmethod
     def _delay(self, source: str, target: str, seconds: float, jitter: float) -> None:
-        """Hold what goes from one host to the other."""
+        """Delay traffic from `source` to `target`."""
 
     @abstractmethod
     def _drop(self, a: str, b: str) -> None:
-        """Lose what is under way between two hosts, and break their connections."""
+        """Discard in-flight data between two hosts and break their connections."""
 
     @abstractmethod
     def _heal(self) -> None:
@@ -257,15 +258,15 @@ class CommonWorld(ABC, Generic[NodeT]):
 
     @abstractmethod
     def _heal_one(self, source: str, target: str) -> None:
-        """Undo the cut and the delay from one host to the other."""
+        """Remove the cut and the delay from `source` to `target`."""
 
     @abstractmethod
     def connections(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
-        """The class of a blocking client's connections on a host; puts in options."""
+        """Return the blocking connection class for a host, and add defaults to `options`."""
 
     @abstractmethod
     def async_connections(self, at: str, options: dict[str, Any]) -> type[redis.asyncio.Connection]:
-        """The same for an asyncio client."""
+        """Return the asyncio connection class for a host, and add defaults to `options`."""
 
     # -- names ---------------------------------------------------------------------------------
 
@@ -278,12 +279,12 @@ class CommonWorld(ABC, Generic[NodeT]):
             ) from None
 
     def _check_new(self, name: str) -> None:
-        """Raises ValueError if a new node cannot have a name."""
+        """Raise ValueError if a name is already taken by a node or is reserved."""
         if name in self._nodes or name in {CLIENT, OBSERVER}:
             raise ValueError(f"there is a host {name!r} already")
 
     def _check_link(self, a: str, b: str) -> None:
-        """Raises KeyError for a host that is not there, and ValueError for a link with one end."""
+        """Raise KeyError for an unknown host, or ValueError if both hosts are the same."""
         self._check_hosts(a, b)
         if a == b:
             raise ValueError(f"a link has two ends, and {a} is both of them: name another host")
@@ -298,7 +299,7 @@ class CommonWorld(ABC, Generic[NodeT]):
 def stock_client(
     connection: type[redis.Connection], host: str, port: int, options: dict[str, Any]
 ) -> redis.Redis:
-    """A blocking client whose connections are of a class."""
+    """Return a blocking redis-py client that uses the given connection class."""
     single = options.pop("single_connection_client", False)
     client = redis.Redis(host=host, port=port, **_introduced(options))
     client.connection_pool.connection_class = connection
@@ -310,16 +311,16 @@ def stock_client(
 def stock_async_client(
     connection: type[redis.asyncio.Connection], host: str, port: int, options: dict[str, Any]
 ) -> redis.asyncio.Redis:
-    """The same for asyncio."""
+    """Return an asyncio redis-py client that uses the given connection class."""
     client = redis.asyncio.Redis(host=host, port=port, **_introduced(options))
     client.connection_pool.connection_class = connection
     return client
 
 
 def _introduced(options: dict[str, Any]) -> dict[str, Any]:
-    """The options of a client, with what it tells the server of redis-py.
+    """Return client options with a cached `driver_info`, unless they already identify the library.
 
-    Left to itself, each client looks the version up in the files of the package.
+    Otherwise each client would read the redis-py version from the package's files.
     """
     if options.keys() & {"driver_info", "lib_name", "lib_version"}:
         return options

@@ -1,4 +1,4 @@
-"""The files that a node of a real world leaves, read and wiped while it may still be at them."""
+"""Read and wipe a node's data files in a real world, while the node may still be using them."""
 
 from __future__ import annotations
 
@@ -10,20 +10,20 @@ from pathlib import Path
 
 from redislab.worlds.base import WorldError
 
-# A node may take a file away while others are read. Then all are read again, for they belong
-# together: what one of them names should be among them.
+# A node may delete a file while others are being read. All are then reread to get a consistent set,
+# because one file may refer to another.
 TRIES_MAX = 100
 
 
 def read_files(directory: Path, but: Collection[str]) -> dict[str, bytes]:
-    """The files in a directory and below: their paths from there, and their bytes.
+    """Return the contents of all files under a directory, by relative path.
 
     Args:
-        directory: where; it need not be there.
-        but: names of files to leave out.
+        directory: The directory, which need not exist.
+        but: File names to skip.
 
     Raises:
-        WorldError: they change all the time.
+        WorldError: If the files keep changing.
     """
     for _ in range(TRIES_MAX):
         with suppress(FileNotFoundError):
@@ -32,20 +32,20 @@ def read_files(directory: Path, but: Collection[str]) -> dict[str, bytes]:
 
 
 def _read(directory: Path, but: Collection[str]) -> dict[str, bytes]:
-    """The files as they are; raises FileNotFoundError if one goes before it is read."""
-    # Other than `rglob`, `walk` minds no directory that goes.
+    """Read the files once; raise FileNotFoundError if one is deleted before it is read."""
+    # Unlike `rglob`, `walk` tolerates a directory that disappears.
     paths = [Path(folder, name) for folder, _, names in os.walk(directory) for name in names]
     found = {}
     for path in sorted(paths):
         if path.name not in but:
-            path.lstat()  # raises for one that is gone, which is other than no file
+            path.lstat()  # raises if it was deleted, where `is_file` would return False
             if path.is_file():
                 found[path.relative_to(directory).as_posix()] = path.read_bytes()
     return found
 
 
 def empty(directory: Path, keep: Collection[str]) -> None:
-    """Take everything out of a directory but files of some names."""
+    """Delete everything in a directory except the files named in `keep`."""
     if directory.is_dir():
         for path in directory.iterdir():
             if path.is_dir():

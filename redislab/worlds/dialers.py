@@ -1,8 +1,8 @@
-"""Whose a connection on this machine is, asked of the system, where its address does not tell.
+"""Find the process that owns a local TCP connection.
 
-Linux is asked over netlink (sock_diag, `linux/inet_diag.h`) for the one socket that is meant: the
-table in /proc/net/tcp has every connection of the machine, and takes long to read when there are
-many. Elsewhere the package psutil knows, if it is installed.
+On Linux, this queries netlink (sock_diag, `linux/inet_diag.h`) for the one socket, because
+/proc/net/tcp lists every connection on the machine and is slow to read when there are many. Other
+systems use psutil, if it is installed.
 """
 
 from __future__ import annotations
@@ -23,7 +23,7 @@ _SOCK_DIAG_BY_FAMILY = 20
 _NLM_F_REQUEST = 1
 _ALL_STATES = 0xFFFFFFFF
 _ANY_COOKIE = 0xFFFFFFFF
-# A header of 16 bytes; then of an `inet_diag_msg` the 68 that come before its inode.
+# The inode follows a 16-byte header and the first 68 bytes of an `inet_diag_msg`.
 _HEADER = struct.Struct("=IHHII")
 _REQUEST = struct.Struct("=BBBBI")
 _SOCKET_ID = struct.Struct("!HH4s12x4s12x")
@@ -34,10 +34,10 @@ _WAIT_SECONDS = 0.2
 
 
 def finder(processes: Processes) -> Finder:
-    """What tells whose the near end of a connection is, by its two addresses; None is nobody's.
+    """Return a function that maps a connection's (local, remote) addresses to its owner or None.
 
     Args:
-        processes: names and process ids of those that it may be, as they are when it is asked.
+        processes: Returns the current names and process IDs of the candidates.
     """
     if hasattr(socket, "AF_NETLINK"):
         return lambda near, far: _of_linux(processes, near, far)
@@ -63,7 +63,7 @@ def _of_linux(processes: Processes, near: Address, far: Address) -> str | None:
         return None
     link = f"socket:[{inode}]"
     for name, pid in processes():
-        # It may be ending this moment.
+        # The process may be exiting.
         with contextlib.suppress(OSError), os.scandir(f"/proc/{pid}/fd") as entries:
             for entry in entries:
                 with contextlib.suppress(OSError):
@@ -73,7 +73,7 @@ def _of_linux(processes: Processes, near: Address, far: Address) -> str | None:
 
 
 def socket_inode(near: Address, far: Address) -> int | None:
-    """The number of the socket of a TCP connection over IPv4, from its near to its far address."""
+    """Return the socket inode of an IPv4 TCP connection, or None if it is not found."""
     ends = _SOCKET_ID.pack(
         near[1], far[1], socket.inet_aton(near[0]), socket.inet_aton(far[0])
     ) + _INTERFACE_AND_COOKIE.pack(0, _ANY_COOKIE, _ANY_COOKIE)

@@ -1,9 +1,9 @@
-"""An address that moves between hosts, and what each other host believes about where it is.
+"""A floating IP address that moves between hosts, and each host's ARP cache entry for it.
 
-On an Ethernet segment, a host finds the one behind an IP address by asking everybody (ARP), and
-remembers the answer. One that takes an address over tells everybody unasked (gratuitous ARP).
-Whoever does not hear that goes on to send to the old host. When nothing comes back from there, the
-kernel asks again, but only after a while.
+On an Ethernet segment, a host resolves an IP address by broadcast (ARP) and caches the answer. A
+host that takes over an address broadcasts that unsolicited (gratuitous ARP). Hosts that miss the
+broadcast keep sending to the old host. If that host does not respond, the kernel resolves the
+address again, but only after a delay.
 """
 
 from __future__ import annotations
@@ -12,50 +12,50 @@ from collections.abc import Callable, Iterable
 
 from redislab.worlds.base import NodeHandle
 
-# Linux believes an answer for 30 s (15 to 45, by chance), waits for 5 s more, and then asks the old
-# host three times before it asks everybody.
+# Linux trusts an entry for 30 s (randomly 15 to 45), waits 5 s more, and then probes the old host
+# three times before it broadcasts.
 FORGET_SECONDS = 30.0 + 5.0 + 3.0
-"""For so long a kernel goes on to send to a host that does not answer."""
+"""The time for which a kernel keeps sending to a host that does not respond."""
 
 
 class Floating:
-    """A floating address.
+    """A floating IP address.
 
     Args:
         handle: Its name and the address itself.
 
     Attributes:
-        holders: The hosts that have the address now, the latest last. Two of them are a split
+        holders: The hosts that currently hold the address, most recent last. Two holders mean split
             brain.
     """
 
     def __init__(self, handle: NodeHandle) -> None:
         self.handle = handle
         self.holders: dict[str, None] = {}
-        # By host: where it sends to, and when it has last heard from there.
+        # For each host: the holder that it sends to, and when that holder last responded.
         self._believed: dict[str, tuple[str, float]] = {}
 
     def take(self, host: str) -> None:
-        """A host has the address from now on. Nobody knows yet."""
+        """Assign the address to a host, without notifying other hosts."""
         self.holders.pop(host, None)
         self.holders[host] = None
 
     def leave(self, host: str) -> None:
-        """A host does not have the address any more. Nobody is told."""
+        """Remove the address from a host, without notifying other hosts."""
         self.holders.pop(host, None)
 
     def announce(self, host: str, hearers: Iterable[str], now: float) -> None:
-        """A host sends gratuitous ARP, and some hear it."""
+        """Apply a gratuitous ARP from `host` to the caches of the hosts that receive it."""
         for each in hearers:
             self._believed[each] = host, now
 
     def route(self, source: str, reaches: Callable[[str, str], bool], now: float) -> str:
-        """The host that gets what a host sends to the address; empty if nobody does.
+        """Return the host that receives what `source` sends to the address, or "" if none does.
 
         Args:
-            source: The host that sends.
-            reaches: Whether messages get from one host to another one, and back.
-            now: Seconds of a clock that never goes back.
+            source: The sending host.
+            reaches: Returns whether two hosts can reach each other in both directions.
+            now: The current time in seconds, on a monotonic clock.
         """
         host, heard_at = self._believed.get(source, ("", 0.0))
         if host in self.holders and reaches(source, host):

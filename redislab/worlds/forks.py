@@ -1,7 +1,7 @@
-"""Whose a lab is: the process's that made it, and not of those that are forked from that one.
+"""Fork safety: a lab belongs to the process that created it, not to forked children.
 
-A forked process has a copy of everything but the threads, and what runs a lab is a thread or
-programs that belong to the first process. So the copy ends nothing, removes nothing and is no use.
+A forked child has a copy of everything but the threads, and a lab runs on a thread or in
+subprocesses of the parent. So the child's copy is unusable, and must not stop or delete anything.
 """
 
 from __future__ import annotations
@@ -11,18 +11,18 @@ from collections.abc import Callable
 
 
 class Origin:
-    """The process in which this was made."""
+    """Remembers the process that created it, in order to detect forks."""
 
     def __init__(self) -> None:
         self._process = os.getpid()
 
     @property
     def is_here(self) -> bool:
-        """Whether that is the present one."""
+        """Whether the current process is the one that created the guard."""
         return os.getpid() == self._process
 
     def check(self) -> None:
-        """Raises RuntimeError in a process that was forked from it."""
+        """Raise RuntimeError in a forked child."""
         if not self.is_here:
             raise RuntimeError(
                 f"this lab belongs to process {self._process}, from which this one was forked:"
@@ -30,6 +30,6 @@ class Origin:
             )
 
     def end(self, action: Callable[[], object]) -> None:
-        """Do what ends something, in its own process; a forked one leaves it alone."""
+        """Run a cleanup action, except in a forked child."""
         if self.is_here:
             action()

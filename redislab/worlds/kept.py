@@ -1,6 +1,7 @@
-"""The clients that a world keeps and closes with itself: all that differs among their kinds.
+"""Close the redis-py clients that a world owns: blocking, asyncio and cluster clients.
 
-It takes private names of redis-py, which has no other way to close from outside a client's loop.
+This uses redis-py's private names, because it has no public way to close a client from outside the
+client's loop.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from redislab.worlds.base import AnyClient
 
 
 def pool_of(client: AnyClient) -> Any:
-    """What makes a client's connections; it has `connection_class` and `connection_kwargs`."""
+    """Return a client's connection factory, with `connection_class` and `connection_kwargs`."""
     if isinstance(client, redis.asyncio.RedisCluster):
         return next(iter(client.nodes_manager.startup_nodes.values()))
     return client.connection_pool
@@ -28,7 +29,7 @@ async def aclose_client(client: AnyClient) -> None:
         return
     await client.aclose()
     if isinstance(client, redis.asyncio.RedisCluster):
-        # After a failure it takes itself to be closed, and is not.
+        # After a failure, the client considers itself closed although it still has connections.
         await client.nodes_manager.aclose()
         await client.nodes_manager.aclose("startup_nodes")
 
@@ -39,19 +40,19 @@ def close_client(client: AnyClient) -> None:
         client.close()
         return
     if isinstance(client, redis.asyncio.RedisCluster):
-        client._initialize = True  # as after `aclose`, or it complains when it is collected
+        client._initialize = True  # as after `aclose`; otherwise it warns when collected
         manager: Any = client.nodes_manager
         manager.default_node = None  # the same for redis-py 8.2
     for connection in connections_of(client):
         writer = connection._writer
         if writer is not None and not writer._loop.is_closed():
-            # Its loop may have been closed since we looked.
+            # Its loop may have been closed since the check.
             with contextlib.suppress(RuntimeError):
                 writer._loop.call_soon_threadsafe(connection._close)
 
 
 def connections_of(client: redis.asyncio.Redis | redis.asyncio.RedisCluster) -> list[Any]:
-    """All connections that an asyncio client has made."""
+    """Return all connections that an asyncio client has created."""
     if isinstance(client, redis.asyncio.RedisCluster):
         nodes = [*client.get_nodes(), *client.nodes_manager.startup_nodes.values()]
         return [connection for node in nodes for connection in node._connections]

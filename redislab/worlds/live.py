@@ -1,12 +1,12 @@
-"""The `live` world: our own nodes on real ports of 127.0.0.1, in one background thread.
+"""The `live` world: redislab nodes on real ports of 127.0.0.1, in one background thread.
 
-Anything that speaks Redis can talk to them: redis-cli, redis-benchmark, other people's clients,
-real Redis processes. They share this interpreter, so a load generator belongs in a process of its
-own, and so does a server that is being measured.
+Any Redis client can connect to them: redis-cli, redis-benchmark, third-party libraries, real Redis
+processes. The nodes share this interpreter, so a load generator should run in a separate process,
+and so should a server that is being measured.
 
-A node is a guest here, not a process. Killing it drops its connections, timers and tasks. Pausing
-it stops its timers and its reading, and the kernel goes on taking connections and bytes for it; a
-coroutine of it that is under way runs on to where it waits next.
+A node is not a process here. Killing it drops its connections, timers and tasks. Pausing it stops
+its timers and reads, while the kernel keeps accepting connections and data for it; a coroutine in
+progress continues until its next await.
 """
 
 from __future__ import annotations
@@ -42,7 +42,7 @@ if TYPE_CHECKING:
 
 
 class Guest(RealNode):
-    """A node of ours in the background thread, and its present run."""
+    """A redislab node that runs on the background thread."""
 
     def __init__(
         self,
@@ -60,7 +60,7 @@ class Guest(RealNode):
         self._log = LogLines()
 
     def launch(self) -> None:
-        """Start it on the loop, as its own owner."""
+        """Start the node on the loop, with a new `Owner`."""
         self.owner = Owner(self.handle.name)
         background = self.world.background()
         try:
@@ -70,19 +70,19 @@ class Guest(RealNode):
             raise
 
     def end(self) -> None:
-        """Drop its connections, timers and tasks at once."""
+        """Drop the node's connections, timers and tasks immediately."""
         self.world.background().call(self._kill())
 
     def pause(self) -> None:
-        """Stop its timers and its reading."""
+        """Stop the node's timers and reads."""
         self.world.background().do(self.owner.pause)
 
     def resume(self) -> None:
-        """Let it go on."""
+        """Resume the node's timers and reads."""
         self.world.background().do(self.owner.resume)
 
     def reload(self) -> bool:
-        """Read the new file: now, or when it goes on."""
+        """Reload the proxy's configuration immediately, or on resume if it is paused."""
         proxy, owner = cast("Rereading", self._running), self.owner
         background = self.world.background()
 
@@ -93,22 +93,22 @@ class Guest(RealNode):
             return background.call(proxy.reload(config()), owner)
 
         def later() -> None:
-            # What the file says by then: of several signals that wait one is left.
+            # Use the configuration current at resume time, since pending signals coalesce.
             owner.tasks.add(asyncio.get_running_loop().create_task(proxy.reload(config())))
 
         background.do(lambda: owner.context().run(owner.fire, later))
         return True
 
     def log(self) -> str:
-        """The text of its log, over all of its runs."""
+        """Return the log text across all restarts."""
         return self._log.text()
 
     def log_lines(self) -> list[LogLine]:
-        """Its lines."""
+        """Return the log lines across all restarts."""
         return self._log.lines(0)
 
     def directives(self) -> Directives:
-        """Without what tells a process where it dials from: the loop sees to that."""
+        """Return the directives without `bind-source-addr`, which the loop handles instead."""
         config = super().directives()
         config.pop("bind-source-addr", None)
         return config
@@ -123,7 +123,7 @@ class Guest(RealNode):
             owner.tasks.add(watch)
 
     async def _watch(self, owner: Owner, stopped: asyncio.Event) -> None:
-        """Notice when it stops by itself, as SHUTDOWN makes it."""
+        """Detect when the node stops on its own, as after SHUTDOWN."""
         await stopped.wait()
         if self.owner is owner and not owner.is_dead:
             self._running = None
@@ -136,7 +136,7 @@ class Guest(RealNode):
         if running is not None:
             self.owner.context().run(running.abort)
         self.owner.kill()
-        # The closing of sockets takes one turn of the loop; a restart wants the port back.
+        # Closing sockets takes one loop iteration, and a restart needs the port to be free.
         await asyncio.sleep(0)
 
     def _environment(self, owner: Owner) -> Environment:
@@ -176,12 +176,12 @@ class Guest(RealNode):
 
 
 class LiveWorld(RealWorld):
-    """Our own nodes, in real time.
+    """The world that runs redislab nodes in real time, in this process.
 
     Args:
-        seed: of what the nodes draw.
-        make_node: makes every node, for tests; see `nodes.py`.
-        options: those of `RealWorld`.
+        seed: The seed for the nodes' random numbers.
+        make_node: A factory for all nodes, for tests; see `nodes.py`.
+        options: Passed to `RealWorld`.
     """
 
     name = "live"
@@ -193,7 +193,7 @@ class LiveWorld(RealWorld):
         self._make_node = make_node
 
     def make_node(self, spec: NodeSpec, handle: NodeHandle, site: Site) -> RealNode:
-        """One of ours, or a real one if the spec says so."""
+        """Create a redislab node, or a real one if the spec asks for it."""
         if spec.real:
             from redislab.worlds.redis import real_node
 

@@ -1,8 +1,8 @@
-"""When a line of a real program's log was written, read off the line.
+"""Parse the timestamps in the logs of Redis, Valkey, Sentinel and nutcracker.
 
-Redis, Valkey and Sentinel write "4711:M 23 Nov 2026 09:00:00.123 * Ready to accept connections",
-nutcracker "[2026-11-23 09:00:00.123] ...", both by the clock of the machine's own zone. The names
-of months are English wherever that is, so `strptime`, which goes by the locale, cannot read them.
+Redis, Valkey and Sentinel write "4711:M 23 Nov 2026 09:00:00.123 * Ready to accept connections" and
+nutcracker writes "[2026-11-23 09:00:00.123] ...", both in local time. Month names are always
+English, so the locale-dependent `strptime` cannot parse them.
 """
 
 from __future__ import annotations
@@ -11,7 +11,7 @@ import re
 from datetime import datetime
 
 _MONTHS = ("Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec")
-# The process and its role come before the time.
+# The process ID and role precede the timestamp.
 _OF_REDIS = re.compile(
     rf"\d+:[A-Z] (\d\d) ({'|'.join(_MONTHS)}) (\d{{4}}) (\d\d:\d\d:\d\d\.\d{{3}}) ", re.ASCII
 )
@@ -19,7 +19,7 @@ _OF_NUTCRACKER = re.compile(r"\[(\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{3})\] ", re.
 
 
 def written_at(line: str) -> float | None:
-    """The time of a line, in seconds since the epoch; None for a line that tells none."""
+    """Return a log line's timestamp in seconds since the epoch, or None if it has none."""
     found = _OF_REDIS.match(line)
     if found is not None:
         day, month, year, time = found.groups()

@@ -1,4 +1,4 @@
-"""How a spec becomes a configuration file, and in `sim` and `live` one of our own nodes."""
+"""Build a configuration file from a `NodeSpec` and, in `sim` and `live`, a redislab node."""
 
 from __future__ import annotations
 
@@ -20,36 +20,36 @@ _EMPTY = '""'
 
 
 class Rereading(Protocol):
-    """A node that can change to another configuration while it runs: a proxy of ours."""
+    """A node that can reload its configuration while running: a redislab proxy."""
 
     async def reload(self, config: ProxyConfig) -> bool:
-        """Change, all of it or nothing; whether it was done."""
+        """Apply a configuration atomically, and return whether it was applied."""
         ...
 
 
 class Runnable(Protocol):
-    """A node as a world sees it: plain asyncio, started and ended on the world's loop."""
+    """A node's lifecycle interface: plain asyncio, started and stopped on the world's loop."""
 
     async def start(self) -> None:
-        """Listen; raises OSError when the address cannot be had."""
+        """Start listening; raise OSError if the address cannot be bound."""
         ...
 
     async def stop(self) -> None:
-        """End in an orderly way."""
+        """Shut down gracefully."""
         ...
 
     def abort(self) -> None:
-        """Drop everything at once."""
+        """Stop immediately, without a graceful shutdown."""
         ...
 
 
-# Makes a node from the path of its configuration file, on its own disk, and its surroundings.
+# Creates a node from the path of its configuration file (on its own disk) and its environment.
 NodeFactory = Callable[[str, "Environment"], Runnable]
 Directives = dict[str, "str | tuple[str, ...]"]
 
 
 def redis_node(file: str, environment: Environment) -> Runnable:
-    """One Redis node of ours; raises ConfigError for a file that Redis would not take."""
+    """Create a redislab server; raise ConfigError for a file that Redis would reject."""
     from redislab.cluster.main import make_node
     from redislab.server.configuration.config import Config
 
@@ -59,7 +59,7 @@ def redis_node(file: str, environment: Environment) -> Runnable:
 
 
 def sentinel_node(file: str, environment: Environment) -> Runnable:
-    """One Sentinel of ours; raises ConfigError for a file that Redis would not take."""
+    """Create a redislab Sentinel; raise ConfigError for a file that Redis would reject."""
     from redislab.sentinel.configfile import SentinelConfig
     from redislab.sentinel.node import SentinelNode
 
@@ -71,16 +71,16 @@ def sentinel_node(file: str, environment: Environment) -> Runnable:
 
 
 def proxy_node(file: str, environment: Environment, spec: NodeSpec, port: int) -> Runnable:
-    """One proxy of ours.
+    """Create a redislab proxy.
 
     Args:
-        file: its configuration file.
-        environment: its surroundings.
-        spec: what else it is told.
-        port: that it is known by.
+        file: The path of its configuration file.
+        environment: Its environment.
+        spec: Its spec, which supplies the command-line options.
+        port: Its public port.
 
     Raises:
-        WorldError: nutcracker would not take its file; the message has nutcracker's words.
+        WorldError: If nutcracker would reject the file; the message quotes nutcracker's error.
     """
     from redislab.ring.proxy.conf import ConfError
     from redislab.ring.proxy.node import ProxyNode
@@ -94,16 +94,16 @@ def proxy_node(file: str, environment: Environment, spec: NodeSpec, port: int) -
 
 
 def proxy_config(text: bytes, file: str, spec: NodeSpec, port: int) -> ProxyConfig:
-    """What a proxy goes by: its file, and the options of its command line.
+    """Build a proxy's configuration from its file and its command-line options.
 
     Args:
-        text: of the file.
-        file: its name.
-        spec: what the proxy is told else.
-        port: that it is known by.
+        text: The file's contents.
+        file: The file's name.
+        spec: The proxy's spec, which supplies the command-line options.
+        port: The proxy's public port.
 
     Raises:
-        ConfError: nutcracker would not take the file; the message has nutcracker's words.
+        ConfError: If nutcracker would reject the file; the message is nutcracker's.
     """
     from redislab.ring.proxy.conf import read_conf
     from redislab.ring.proxy.options import read_options
@@ -118,21 +118,21 @@ def proxy_config(text: bytes, file: str, spec: NodeSpec, port: int) -> ProxyConf
 
 
 def pool_config(spec: NodeSpec, listen: Address, port: int) -> ProxyConfig:
-    """Likewise of the file that a spec makes.
+    """Build a proxy's configuration from the file that its spec generates.
 
     Args:
-        spec: of the proxy.
-        listen: where it listens.
-        port: that it is known by.
+        spec: The proxy's spec.
+        listen: The address that it listens on.
+        port: Its public port.
 
     Raises:
-        ConfError: nutcracker would not take the file; the message has nutcracker's words.
+        ConfError: If nutcracker would reject the file; the message is nutcracker's.
     """
     return proxy_config(pool_file(spec, listen), CONFIG_NAME, spec, port)
 
 
 def check_reload(spec: NodeSpec, handle: NodeHandle, listen: Address) -> None:
-    """Raises WorldError if a proxy that runs would not take the file of a new spec."""
+    """Raise WorldError if a running proxy would reject the configuration in a new spec."""
     from redislab.ring.proxy.conf import ConfError
 
     try:
@@ -145,7 +145,7 @@ _FACTORIES: dict[str, NodeFactory] = {"redis": redis_node, "sentinel": sentinel_
 
 
 def node_factory(spec: NodeSpec, port: int) -> NodeFactory:
-    """What makes a node of ours of this kind, which is known by this port."""
+    """Return the factory for the redislab node that a spec and public port describe."""
     if is_proxy(spec):
         return partial(proxy_node, spec=spec, port=port)
     return _FACTORIES[spec.program]
@@ -155,8 +155,9 @@ async def start(running: Runnable, name: str, log: LogLines) -> None:
     """Start a node.
 
     Raises:
-        OSError: its address cannot be had.
-        WorldError: it ends instead, as if it cannot load its data; the message has its last words.
+        OSError: If its address cannot be bound.
+        WorldError: If it exits during startup, for example because it cannot load its data. The
+            message includes the end of its log.
     """
     from redislab.server.exits import ExitError
 
@@ -168,14 +169,14 @@ async def start(running: Runnable, name: str, log: LogLines) -> None:
 
 
 class LogLines:
-    """A node's log, over all of its runs."""
+    """A node's in-memory log, across all restarts."""
 
     def __init__(self) -> None:
         self._lines: list[LogLine] = []
         self._forgotten = 0
 
     def append(self, time: float, line: str) -> LogLine:
-        """Add a line; the oldest tenth goes when there are too many."""
+        """Append a line, dropping the oldest tenth when the log is full."""
         told = LogLine(time, line)
         self._lines.append(told)
         if len(self._lines) > LOG_LINES_MAX:
@@ -184,16 +185,16 @@ class LogLines:
         return told
 
     def lines(self, since: int) -> list[LogLine]:
-        """The lines but the first `since`."""
+        """Return the lines, skipping the first `since` ever logged."""
         return self._lines[max(0, since - self._forgotten) :]
 
     def text(self) -> str:
-        """All lines, each with its line end."""
+        """Return all lines as newline-terminated text."""
         return "".join(f"{line.text}\n" for line in self._lines)
 
 
 def check_program(spec: NodeSpec) -> None:
-    """Raises WorldError for a program that this release does not know."""
+    """Raise WorldError if the spec names an unknown program."""
     programs = (*_FACTORIES, PROXY)
     if spec.program not in programs:
         known = ", ".join(map(repr, programs))
@@ -201,7 +202,7 @@ def check_program(spec: NodeSpec) -> None:
 
 
 def directives(spec: NodeSpec) -> Directives:
-    """What the spec says, names in lower case."""
+    """Return the spec's directives with lowercase names."""
     return {
         name.lower(): value if isinstance(value, tuple) else str(value)
         for name, value in spec.config.items()
@@ -209,7 +210,7 @@ def directives(spec: NodeSpec) -> Directives:
 
 
 def joined(first: Directives, second: Directives) -> Directives:
-    """Directives of two origins: the second counts, but where a name has several lines."""
+    """Merge two sets of directives. The second wins, but multi-line directives are concatenated."""
     both = first | second
     for name in first.keys() & second.keys():
         if isinstance(first[name], tuple) and isinstance(second[name], tuple):
@@ -218,12 +219,12 @@ def joined(first: Directives, second: Directives) -> Directives:
 
 
 def configuration(spec: NodeSpec, listen: Address, config: Directives) -> bytes:
-    """A node's configuration file.
+    """Return the contents of a node's configuration file.
 
     Args:
-        spec: of the node.
-        listen: where it listens.
-        config: its directives, for a program that has such.
+        spec: The node's spec.
+        listen: The address that it listens on.
+        config: Its directives; ignored for a proxy.
     """
     if is_proxy(spec):
         return pool_file(spec, listen)
@@ -236,20 +237,20 @@ def configuration(spec: NodeSpec, listen: Address, config: Directives) -> bytes:
 
 
 def config_name(spec: NodeSpec) -> str:
-    """What the configuration file of a node is called."""
+    """Return the name of a node's configuration file."""
     return CONFIG_NAME if is_proxy(spec) else f"{spec.program}.conf"
 
 
 def has_bus(spec: NodeSpec) -> bool:
-    """Whether a node listens on the port of Cluster's bus as well."""
+    """Return whether a node also listens on a cluster bus port."""
     return str(spec.config.get("cluster-enabled", "no")).lower() == "yes"
 
 
 def asked_port(spec: NodeSpec) -> int:
-    """The port that a spec asks for; 0 for any."""
+    """Return the port that a spec requests, or 0 for any port."""
     return int(str(spec.config.get("port", "0")))
 
 
 def node_name(spec: NodeSpec, port: int) -> str:
-    """The name of its host."""
+    """Return a node's host name."""
     return spec.name or f"{spec.program}-{port}"

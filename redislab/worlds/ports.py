@@ -1,14 +1,13 @@
-"""Ports of this machine that nobody else takes between the moment they are drawn and the server.
+"""Allocate local ports that stay free until a server binds them.
 
-To ask the kernel for a port (bind to port 0, look, close) is to get one that any connection may
-leave from a moment later: Linux takes the ports of outgoing connections from 32768 to 60999 unless
-told otherwise, macOS from 49152 on. Then the server that the port was meant for cannot bind, and
-one that is stopped for a while finds its port taken when it comes back. The ports here are below
-all of that, and so are those of Cluster's bus, which are 10000 above them.
+Asking the kernel for a port (bind to port 0, read it, close) yields an ephemeral port, which any
+outgoing connection may take a moment later: Linux uses 32768 to 60999 by default, and macOS 49152
+and up. The server then cannot bind, or finds its port taken after being down for a while. The ports
+allocated here are below those ranges, and so are their cluster bus ports, 10000 higher.
 
-Other processes draw here, too: several notebooks, or tests side by side. So the ports are divided
-into blocks, and a process draws from blocks of its own. It claims one by having a socket bound to
-its first port, which the kernel gives back when the process ends, in whichever way.
+Other processes allocate from the same range, such as several notebooks or parallel tests. So the
+ports are divided into blocks, and each process uses its own blocks. It claims a block by binding a
+socket to the block's first port, which the kernel releases however the process ends.
 """
 
 from __future__ import annotations
@@ -21,26 +20,26 @@ from collections.abc import Iterator
 from threading import Lock
 
 LOCALHOST = "127.0.0.1"
-# A node's port in Cluster's bus is this much above its port for clients.
+# The offset of a node's cluster bus port from its client port.
 BUS_PORT_OFFSET = 10_000
-# 99 blocks, from 10100 to 19999, and their buses up to 29999. What is left out at the beginning
-# leaves 20000 and 30000 to a `runtest-sentinel` that somebody runs by hand.
+# 99 blocks, from 10100 to 19999, with bus ports up to 29999. Starting at 10100 leaves 20000 and
+# 30000 free for running `runtest-sentinel` by hand.
 FIRST_PORT = 10_100
 BLOCK_PORTS = 100
 BLOCKS = 99
-# So many blocks of servers' ports before the first one is gone through again: a server that is
-# stopped should find its port free a good while later. Sources live as long as a connection.
+# The number of blocks to use before reusing ports. A stopped server should find its port free much
+# later, whereas a source port is only needed for one connection.
 SERVER_BLOCKS = 6
 SOURCE_BLOCKS = 1
 
 
 class Blocks:
-    """Who has which block of ports, as far as the kernel tells.
+    """A port range divided into blocks, which processes claim by binding the first port.
 
     Args:
-        first: the first port of the first block.
-        size: how many ports a block has.
-        count: how many blocks there are.
+        first: The first port of the first block.
+        size: The number of ports per block.
+        count: The number of blocks.
     """
 
     def __init__(
@@ -51,12 +50,12 @@ class Blocks:
         self._count = count
 
     def claim(self) -> tuple[range, int] | None:
-        """A block that nobody has: its ports, and the descriptor that is to be kept open.
+        """Claim a free block; return its ports and a file descriptor that must stay open.
 
-        The first port of a block is what claims it, and is not among them. None if all are taken.
+        The block's first port holds the claim and is not included. Return None if all are taken.
         """
-        # Processes begin in different places, and in others than those that ran before them, whose
-        # connections may not be quite over.
+        # Start at a different block than concurrent or earlier processes, whose connections may
+        # still be closing.
         begin = os.getpid()
         for number in range(begin, begin + self._count):
             port = self._first + number % self._count * self._size
@@ -71,12 +70,12 @@ class Blocks:
 
 
 class Walk:
-    """One port after the other, out of blocks that are claimed when they are needed.
+    """Allocates ports sequentially, claiming blocks on demand.
 
     Args:
-        blocks: where they come from.
-        usual: so many blocks are claimed before the first one is gone through again; more only
-            if all of their ports are in use.
+        blocks: The blocks to claim from.
+        usual: The number of blocks to claim before reusing ports. More are claimed only if all of
+            their ports are in use.
     """
 
     def __init__(self, blocks: Blocks, usual: int) -> None:
@@ -88,17 +87,17 @@ class Walk:
         self._at = 0
 
     def forget(self) -> None:
-        """Begin anew, with other blocks; a child process does, for those here are its parent's."""
+        """Release all blocks. Called in a forked child, because they belong to the parent."""
         self._lock = Lock()
         for guard in self._guards:
             socket.close(guard)
         self._guards, self._ports, self._at = [], [], 0
 
     def draw(self, *, with_bus: bool = False) -> int:
-        """The next port that is free; raises OSError if there is none.
+        """Return the next free port; raise OSError if there is none.
 
         Args:
-            with_bus: whether the one of Cluster's bus has to be free as well.
+            with_bus: Whether the cluster bus port must also be free.
         """
         with self._lock:
             tried = 0
@@ -133,25 +132,25 @@ if hasattr(os, "register_at_fork"):
 
 
 def free_port(*, with_bus: bool = False) -> int:
-    """A port of 127.0.0.1 for a server: nobody has it, and nobody else who asks here gets it.
+    """Return a free port of 127.0.0.1 for a server, which no other caller will be given.
 
     Raises:
-        OSError: there is none left.
+        OSError: If no port is left.
     """
     return _servers.draw(with_bus=with_bus)
 
 
 def source_port() -> int:
-    """A port of 127.0.0.1 to connect from, likewise."""
+    """Return a free source port of 127.0.0.1, which no other caller will be given."""
     return _sources.draw()
 
 
 @contextlib.contextmanager
 def port_block() -> Iterator[range]:
-    """A whole block, 99 ports in a row, for a program that chooses among them itself.
+    """Reserve a block of 99 consecutive ports, for a program that picks its own ports.
 
     Raises:
-        OSError: there is none left.
+        OSError: If no block is left.
     """
     found = _blocks.claim()
     if found is None:
@@ -164,7 +163,7 @@ def port_block() -> Iterator[range]:
 
 
 def can_bind(port: int) -> bool:
-    """Whether a port of 127.0.0.1 is free, also of connections that are not quite over."""
+    """Return whether a port of 127.0.0.1 is free, including of connections still closing."""
     with socket.socket() as probe:
         try:
             probe.bind((LOCALHOST, port))

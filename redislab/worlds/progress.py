@@ -1,9 +1,9 @@
-"""Show a person who is waiting how far a long start or run has come.
+"""Show a progress line during a long startup or run.
 
-Code that may take long runs inside `with Progress(...)`, and whatever does the work calls `tick`
-now and then. Nothing is shown during the first seconds, and the line is removed at the end. It goes
-only where someone watches: to stderr if that is a terminal, or to an interactive notebook. Pipes,
-graders and notebooks that a program executes get nothing.
+Slow code runs inside `with Progress(...)`, and the code doing the work calls `tick` periodically.
+Nothing is shown for the first few seconds, and the line is removed at the end. It only appears in
+interactive use: on stderr if that is a terminal, or in an interactive notebook. Pipes, graders and
+notebooks run in batch get no output.
 """
 
 from __future__ import annotations
@@ -119,7 +119,7 @@ class _NotebookLine:
 
 
 def _open_line() -> _TerminalLine | _NotebookLine | None:
-    """Return where a person would see the progress, or None if nobody is watching."""
+    """Return a terminal or notebook line to draw on, or None if not interactive."""
     if sys.platform == "emscripten" or threading.current_thread() is not threading.main_thread():
         return None
     get_shell = getattr(sys.modules.get("IPython"), "get_ipython", None)

@@ -1,9 +1,9 @@
-"""Programs that a world provides for its nodes: each is a function of the lab.
+"""Run a lab's Python functions as scripts for its nodes.
 
-A Sentinel runs programs at events. In a lab such a program has to do something to other nodes, and
-the lab does that. A node of ours calls the function. For a real one there is a file at the path: a
-shell script that tells the lab its arguments over a Unix socket, and ends with the code that comes
-back.
+Sentinel runs scripts on events. In a lab, such a script has to act on other nodes, so the lab
+implements it as a function. A redislab node calls the function directly. For a real node, the path
+is a shell script that sends its arguments to the lab over a Unix socket and exits with the code
+that it receives.
 """
 
 from __future__ import annotations
@@ -18,7 +18,8 @@ from collections.abc import Callable, Sequence
 from contextlib import suppress
 from pathlib import Path
 
-# Takes the arguments, the path first, and returns the exit code. It may do whatever a cell may do.
+# Takes the arguments, path first, and returns the exit code. It may do anything that a notebook
+# cell may do.
 Call = Callable[[Sequence[str]], int]
 PutOff = Callable[[float, Callable[[], object]], None]
 
@@ -37,27 +38,27 @@ sys.exit(int(code or 1))
 
 
 class Running:
-    """A call that a node takes for a program; see `redislab.server.environment.Program`."""
+    """A function call that looks like a process; see `redislab.server.environment.Program`."""
 
     def __init__(self, process_id: int) -> None:
         self.pid = process_id
         self.code: int | None = None
 
     def poll(self) -> int | None:
-        """Its exit code, or a signal's number below zero; None while it runs."""
+        """Return the exit code, the negated signal number, or None if still running."""
         return self.code
 
     def kill(self) -> None:
-        """End it. What the function is doing just now is done nevertheless."""
+        """Mark the process as killed. A function call in progress still runs to completion."""
         if self.code is None:
             self.code = -_SIGKILL
 
 
 class Provided:
-    """The programs of one world.
+    """The scripts that a world provides, by path.
 
     Args:
-        put_off: does something after some seconds, when nothing else is under way.
+        put_off: Schedules a callback after a delay, to run when no other code is running.
     """
 
     def __init__(self, put_off: PutOff) -> None:
@@ -66,7 +67,7 @@ class Provided:
         self._next = _FIRST_PROCESS_ID
 
     def start(self, path: str, arguments: Sequence[str], _directory: str) -> Running:
-        """Start one; raises FileNotFoundError if there is none at this path."""
+        """Start a script; raise FileNotFoundError if none is registered at this path."""
         if path not in self.calls:
             raise FileNotFoundError(errno.ENOENT, os.strerror(errno.ENOENT), path)
         self._next += 1
@@ -81,7 +82,7 @@ class Provided:
         return running
 
     def run(self, path: str, arguments: Sequence[str]) -> int:
-        """Call the function behind a path, and return its exit code."""
+        """Call the function registered at a path, and return its exit code."""
         try:
             return self.calls[path](arguments)
         except Exception:
@@ -90,12 +91,12 @@ class Provided:
 
 
 class Door:
-    """Where scripts tell a lab that they were run.
+    """A Unix socket server that runs a lab's functions on behalf of the generated shell scripts.
 
     Args:
-        provided: The programs that they stand for.
-        directory: Where the scripts and the socket are.
-        put_off: Does something after some seconds, in a thread of its own.
+        provided: The registered functions.
+        directory: The directory of the scripts and the socket.
+        put_off: Schedules a callback after a delay, in a separate thread.
     """
 
     def __init__(self, provided: Provided, directory: Path, put_off: PutOff) -> None:
@@ -105,17 +106,17 @@ class Door:
         self._server: asyncio.AbstractServer | None = None
 
     async def open(self) -> None:
-        """Listen; on the loop of the world."""
+        """Start listening. Must be called on the world's loop."""
         if self._server is None:
             self._server = await asyncio.start_unix_server(self._answer, self.socket)
 
     def close(self) -> None:
-        """Listen no more; on the loop of the world."""
+        """Stop listening. Must be called on the world's loop."""
         if self._server is not None:
             self._server.close()
 
     def write(self, path: Path) -> None:
-        """Write the script for one program."""
+        """Write a shell script that forwards its invocation to this server."""
         words = [sys.executable, "-I", "-S", "-c", _KNOCK, str(self.socket)]
         path.write_text(f'#!/bin/sh\nexec {shlex.join(words)} "$0" "$@"\n')
         path.chmod(0o700)

@@ -1,16 +1,16 @@
-"""What a proxy has that no other program of a world has: a file in YAML, and options beside it.
+"""Generate a proxy's YAML configuration file and command-line options from its spec.
 
-A proxy (nutcracker, or ours) is told where to listen, what to hash with and which servers it has
-in a file of its own format, and everything else on its command line: the port that tells its
-statistics, its log, its file with the process id. A spec's `config` holds both, under nutcracker's
-own names: `OPTIONS` go to the command line, the rest into the one pool of the file.
+A proxy (nutcracker or redislab's) reads its listen address, hash function and servers from a YAML
+file, and everything else from its command line: the stats port, the log file and the PID file. A
+spec's `config` holds both, under nutcracker's names: `OPTIONS` go to the command line, and the rest
+into the file's single pool.
 
-A proxy is told nothing of relays (`routes.py`): it has no way to be told where to dial from, so a
-relay asks the system whose process dials. Its statistics are told on 127.0.0.1, past all relays, by
-a port that is a fixed number above its own.
+A proxy needs no configuration for relays (`routes.py`): it cannot be given a source address, so a
+relay asks the system which process is connecting. Its statistics are served on 127.0.0.1, bypassing
+the relays, at a fixed offset from its port.
 
-Its file can change while it runs: `changed` is the spec from then on. nutcracker reads its file
-when it starts and never again; ours also does at SIGHUP.
+The file can change at run time; `with_config` returns the new spec. nutcracker reads its file only
+at startup, while redislab's proxy also rereads it on SIGHUP.
 """
 
 from __future__ import annotations
@@ -29,21 +29,21 @@ POOL = "alpha"
 CONFIG_NAME = "nutcracker.yml"
 LOG_NAME = "nutcracker.log"
 PID_NAME = "nutcracker.pid"
-# No proxy has a bus, so that its statistics may be where a node of a cluster has its own.
+# A proxy has no cluster bus, so its stats port can use the bus port's offset.
 STATS_PORT_OFFSET = BUS_PORT_OFFSET
-# Nutcracker gathers its statistics so often unless told otherwise: half a minute is too long to
-# watch an ejection of two seconds.
+# nutcracker aggregates its statistics every 30 s by default, which is too slow to observe a
+# two-second ejection.
 STATS_INTERVAL_MS = 100
 OPTIONS = {"stats_interval": "-i", "mbuf_size": "-m", "verbosity": "-v"}
-"""Options of the command line by the names that a spec has for them."""
+"""Command-line flags, by their names in a spec."""
 
-# A proxy hangs up on HELLO and CLIENT, with which redis-py would begin.
+# A proxy disconnects on HELLO and CLIENT, which redis-py sends by default when it connects.
 CLIENT_OPTIONS: dict[str, Any] = {"protocol": 2, "driver_info": None}
-"""What a redis-py client of a proxy has to be told."""
+"""The options that a redis-py client needs in order to connect to a proxy."""
 
-# Of a spec, but not of its pool.
+# Spec keys that are not pool settings.
 _NOT_OF_A_POOL = frozenset({*OPTIONS, "port", "bind", "dir", "logfile"})
-# What YAML reads as it stands: no letter in it means anything else to it.
+# A plain YAML scalar: none of its characters is special to YAML.
 _PLAIN = re.compile(r"[A-Za-z0-9_./][A-Za-z0-9_.:/ -]*")
 
 
@@ -53,16 +53,16 @@ def is_proxy(spec: NodeSpec) -> bool:
 
 
 def stats_port(port: int) -> int:
-    """Where a proxy tells its statistics, by the port that it is known by."""
+    """Return the stats port of the proxy with the given public port."""
     return port + STATS_PORT_OFFSET
 
 
 def pool_file(spec: NodeSpec, listen: Address) -> bytes:
-    """A proxy's configuration file: one pool.
+    """Return a proxy's configuration file, with a single pool.
 
     Args:
-        spec: of the proxy.
-        listen: where it listens.
+        spec: The proxy's spec.
+        listen: The address that it listens on.
     """
     lines = [f"{POOL}:", f"  listen: {listen[0]}:{listen[1]}"]
     for name, value in spec.config.items():
@@ -76,11 +76,11 @@ def pool_file(spec: NodeSpec, listen: Address) -> bytes:
 
 
 def arguments(spec: NodeSpec, port: int) -> list[str]:
-    """A proxy's command line after the name of the program; its files are where it works.
+    """Return a proxy's command-line arguments. File names are relative to its working directory.
 
     Args:
-        spec: of the proxy.
-        port: that it is known by.
+        spec: The proxy's spec.
+        port: Its public port.
     """
     words = ["-c", CONFIG_NAME, "-o", LOG_NAME, "-p", PID_NAME]
     words += ["-a", "127.0.0.1", "-s", str(stats_port(port))]
@@ -92,11 +92,11 @@ def arguments(spec: NodeSpec, port: int) -> list[str]:
 
 
 def changed(spec: NodeSpec, config: Mapping[str, str | tuple[str, ...]]) -> NodeSpec:
-    """A proxy's spec with another configuration.
+    """Return a copy of a proxy's spec with a new configuration.
 
     Raises:
-        WorldError: it is no proxy, or an option of its command line would change, which nobody
-            can change while it runs.
+        WorldError: If the node is not a proxy, or a command-line option would change, which is
+            impossible at run time.
     """
     if not is_proxy(spec):
         raise WorldError(f"{spec.name} is no proxy, and reads no pool")
@@ -107,7 +107,7 @@ def changed(spec: NodeSpec, config: Mapping[str, str | tuple[str, ...]]) -> Node
 
 
 def refusal(request: bytes) -> str:
-    """Why a proxy hangs up on a request, in words; empty for one that it takes."""
+    """Return why a proxy would disconnect on a request, or "" if it accepts the request."""
     from redislab.ring.proxy import refusals
     from redislab.ring.proxy.commands import find
     from redislab.ring.proxy.requests import BrokenError, RequestReader
@@ -121,6 +121,6 @@ def refusal(request: bytes) -> str:
 
 
 def _scalar(text: str) -> str:
-    """A value as YAML reads it back; JSON's strings are YAML's as well."""
+    """Format a value as a YAML scalar, quoting it as JSON (which is valid YAML) if needed."""
     is_plain = _PLAIN.fullmatch(text) and ": " not in text and text[-1] not in ": "
     return text if is_plain else json.dumps(text)

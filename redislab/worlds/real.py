@@ -1,10 +1,9 @@
-"""The real worlds: real time, real sockets, and nodes of two kinds side by side.
+"""The base class of the real worlds, which run in real time on real sockets.
 
-`RealWorld` owns what they share: their addresses and what lies between them (`routes.py`), one
-background thread (`background.py`), a directory for their files (`workspace.py`), clients and
-events. How a node is started and ended is in `live.py` (ours, a guest of the thread) and in
-`redis.py` (a process). The worlds `live` and `redis` differ in what a node is unless its spec says
-otherwise.
+`RealWorld` owns what they share: addresses and routing (`routes.py`), one background thread
+(`background.py`), a directory for files (`workspace.py`), clients and events. Nodes are started and
+stopped by `live.py` (redislab nodes on that thread) and `redis.py` (processes). The `live` and
+`redis` worlds differ only in the default kind of node.
 """
 
 from __future__ import annotations
@@ -79,14 +78,14 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-# A port that looks free may be taken before we have it; so often we look for another.
+# The number of ports to try, since a port that looks free may be taken before it is bound.
 PORT_TRIES = 5
-# The directory of the programs that a lab provides.
+# The directory of the scripts that a lab provides.
 PROGRAMS = "programs"
 
 
 class EventJournal:
-    """The events of a real world. Its messages are the kernel's, and not ours to see."""
+    """The event journal of a real world. It has no messages, since the kernel carries those."""
 
     def __init__(self, began: float) -> None:
         self._began = began
@@ -106,12 +105,12 @@ class EventJournal:
             return list(self._events)
 
     def event(self, node: str, kind: str, detail: str = "") -> None:
-        """Write down that something happened just now."""
+        """Record an event at the current time."""
         with self._lock:
             self._events.append(Event(time.monotonic() - self._began, node, kind, detail))
 
     def to_json(self) -> str:
-        """All of them, one a line."""
+        """Serialize the events as a JSON array, one per line."""
         lines = [json.dumps(asdict(event), separators=(",", ":")) for event in self.events]
         return "[" + ",\n".join(lines) + "]"
 
@@ -120,11 +119,12 @@ class RealNode(ABC):
     """A node of a real world.
 
     Attributes:
-        state: how it is, as far as is known.
-        runs: how often it was started.
-        process_id: of the process that it runs in; None if it runs in none of its own.
-        made: the names of files in its directory that are ours and not its data.
-        server: which real server or Sentinel it is, if it is one.
+        state: Its last known state.
+        runs: The number of times that it was started.
+        process_id: Its process ID, or None if it has no process of its own.
+        support_files: The names of the files in its directory that are not data, such as its
+            configuration.
+        server: The real server or Sentinel that it runs, if any.
     """
 
     def __init__(self, world: RealWorld, spec: NodeSpec, handle: NodeHandle, site: Site) -> None:
@@ -140,45 +140,45 @@ class RealNode(ABC):
 
     @abstractmethod
     def launch(self) -> None:
-        """Start it and wait until it listens; raises OSError or WorldError if it does not."""
+        """Start the node and wait until it listens; raise OSError or WorldError on failure."""
 
     @abstractmethod
     def end(self) -> None:
-        """`kill -9`, unless it is gone already."""
+        """Kill the node like `kill -9`, unless it has already exited."""
 
     @abstractmethod
     def pause(self) -> None:
-        """`SIGSTOP`."""
+        """Suspend the node like `SIGSTOP`."""
 
     @abstractmethod
     def resume(self) -> None:
-        """`SIGCONT`."""
+        """Resume the node like `SIGCONT`."""
 
     def look(self) -> State:
-        """How it is; notices if it has ended by itself."""
+        """Return the node's state, after checking whether it has exited."""
         return self.state
 
     def check_reload(self, spec: NodeSpec) -> None:
-        """Raises WorldError if it would not take the file of a new spec."""
+        """Raise WorldError if the node would reject the configuration in a new spec."""
         check_reload(spec, self.handle, self.site.own)
 
     @abstractmethod
     def reload(self) -> bool:
-        """Have it read the file that its spec makes; False for one that reads none as it runs."""
+        """Make the node reload its configuration; return False if that needs a restart."""
 
     @abstractmethod
     def log(self) -> str:
-        """The text of its log."""
+        """Return the node's log text."""
 
     @abstractmethod
     def log_lines(self) -> list[LogLine]:
-        """Its lines."""
+        """Return the node's log lines."""
 
-    def keep_log(self) -> None:  # noqa: B027 - some have it in memory
-        """Its files go, and its log may still be asked for."""
+    def keep_log(self) -> None:  # noqa: B027 - some nodes log to memory
+        """Copy the log into memory, so that it is available after the files are deleted."""
 
     def directives(self) -> Directives:
-        """What it is configured with: its spec, and the address that it really has."""
+        """Return the node's directives: those of its spec, plus its actual listen address."""
         config = directives(self.spec)
         host, port = self.site.own
         config["port"] = str(port)
@@ -189,7 +189,7 @@ class RealNode(ABC):
         return joined(self.site.directives, config)
 
     def configure(self) -> Path:
-        """The configuration file: made before the first run, and left to the node after it."""
+        """Write the configuration file before the first run only, and return its path."""
         path = self.world.workspace.make(self.handle.name) / config_name(self.spec)
         if self.runs == 1:
             config = configuration(self.spec, self.site.own, self.directives())
@@ -198,34 +198,34 @@ class RealNode(ABC):
 
     @property
     def directory(self) -> Path:
-        """Where its files are: its `dir`, which may not be there yet."""
+        """The node's data directory (its `dir`), which may not exist yet."""
         return self.home / str(self.spec.config.get("dir", ""))
 
     @property
     def home(self) -> Path:
-        """Where its configuration file is."""
+        """The directory of the node's configuration file."""
         return self.world.workspace.path / self.handle.name
 
     def stopped(self) -> None:
-        """It has ended by itself."""
+        """Record that the node has exited on its own."""
         self.state = "stopped"
         self.world.note_down(self)
         self.world.journal.event(self.handle.name, "stop")
 
 
 class RealWorld(CommonWorld[RealNode]):
-    """Nodes on real ports of 127.0.0.1, in real time.
+    """A world that runs nodes on real ports of 127.0.0.1, in real time.
 
     Args:
-        seed: of what our own code draws; the machine has its own mind.
-        relayed: whether faults can be put between nodes; then all that they hear of each other
-            goes through relays (`routes.py`). For a single node it only costs time.
-        own_addresses: for tests: whether hosts are told apart by address; None is where the
-            machine can do it.
+        seed: The seed for redislab's random numbers; timing is not deterministic.
+        relayed: Whether to route all traffic between nodes through relays (`routes.py`), so that
+            faults can be injected. For a single node it only adds overhead.
+        own_addresses: For tests: whether each host has its own loopback address. None enables that
+            if the machine supports it.
 
     Attributes:
-        began_at: when the world began, in seconds since the epoch.
-        provided: the programs that the lab provides for nodes.
+        began_at: The world's start time, in seconds since the epoch.
+        provided: The scripts that the lab provides for nodes.
     """
 
     name: str
@@ -251,7 +251,7 @@ class RealWorld(CommonWorld[RealNode]):
         self._clients_at: dict[str, None] = {CLIENT: None, OBSERVER: None}
         self._timers: list[Timer] = []
         self._timers_lock = Lock()
-        # What was put off may be under way in its thread when the world is closed.
+        # A scheduled action may be running in its thread when the world is closed.
         self._is_over = Flag()
         self._closed_at: float | None = None
         self.provided = Provided(self.put_off)
@@ -259,20 +259,20 @@ class RealWorld(CommonWorld[RealNode]):
 
     @abstractmethod
     def make_node(self, spec: NodeSpec, handle: NodeHandle, site: Site) -> RealNode:
-        """A node of the kind that its spec asks for."""
+        """Create a node of the kind that the spec asks for."""
 
     @property
     def now(self) -> float:
-        """Seconds since the world began, until it is closed."""
+        """Seconds since the world started. The clock stops when the world is closed."""
         return (self._closed_at or time.monotonic()) - self._began
 
     @property
     def journal(self) -> EventJournal:
-        """What happened."""
+        """The journal of events."""
         return self._journal
 
     def background(self) -> Background:
-        """The thread with the world's loop, started when it is first asked for."""
+        """Return the thread that runs the world's loop, starting it on first use."""
         if self._background is None:
             if self._closed_at is not None:
                 raise RuntimeError("the lab is closed")
@@ -286,8 +286,8 @@ class RealWorld(CommonWorld[RealNode]):
         """Start a node and wait until it listens.
 
         Raises:
-            OSError: a node of ours cannot have its port.
-            WorldError: a process ended instead; the message has its last words.
+            OSError: If a redislab node cannot bind its port.
+            WorldError: If a process exits during startup; the message includes the end of its log.
         """
         is_ours_to_choose = asked_port(spec) == 0
         for tries_left in reversed(range(PORT_TRIES)):
@@ -302,28 +302,28 @@ class RealWorld(CommonWorld[RealNode]):
         return handle
 
     def state(self, name: str) -> State:
-        """How a node is; one that ended by itself is "stopped"."""
+        """Return a node's state; a node that exited on its own is "stopped"."""
         return self._node(name).look()
 
     def kill(self, name: str) -> None:
-        """`kill -9`."""
+        """Kill a node like `kill -9`."""
         node = self._node(name)
         if node.look() in {"running", "paused"}:
-            # First, so that who connects the moment after is refused, as a kernel would.
+            # Mark it down first, so that new connections are refused immediately, as by a kernel.
             self.note_down(node)
             node.end()
             node.state = "killed"
             self._journal.event(name, "kill")
 
     def power_off(self, name: str, kept: float | None = None) -> NoReturn:
-        """What only the simulation can do."""
+        """Raise WorldError: only the simulation can cut a node's power."""
         raise WorldError(
             f"{name} runs on this machine, and a lab does not cut its power. Use `kill`, or the"
             " world 'sim'"
         )
 
     def restart(self, name: str, *, wipe: bool = False) -> None:
-        """Start a node again, at the same address, on the files that it left, unless wiped."""
+        """Restart a node at the same address, with its existing files unless `wipe` is set."""
         self.kill(name)
         node = self._node(name)
         if wipe:
@@ -335,7 +335,7 @@ class RealWorld(CommonWorld[RealNode]):
         self._launch(node)
 
     def pause(self, name: str) -> None:
-        """`SIGSTOP`."""
+        """Suspend a node like `SIGSTOP`."""
         node = self._node(name)
         if node.look() == "running":
             node.pause()
@@ -343,7 +343,7 @@ class RealWorld(CommonWorld[RealNode]):
             self._journal.event(name, "pause")
 
     def resume(self, name: str) -> None:
-        """`SIGCONT`."""
+        """Resume a node like `SIGCONT`."""
         node = self._node(name)
         if node.state == "paused":
             node.state = "running"
@@ -351,19 +351,19 @@ class RealWorld(CommonWorld[RealNode]):
             node.resume()
 
     def server_of(self, name: str) -> Server | None:
-        """Which server or Sentinel a node is."""
+        """Return the implementation and version of a server or Sentinel, or None for a proxy."""
         return self._node(name).server or super().server_of(name)
 
     def log(self, name: str) -> str:
-        """The text of a node's log."""
+        """Return the text of a node's log."""
         return self._node(name).log()
 
     def log_lines(self, name: str, since: int = 0) -> list[LogLine]:
-        """The lines of a node's log but the first `since`."""
+        """Return a node's log lines, skipping the first `since`."""
         return self._node(name).log_lines()[since:]
 
     def process_id(self, name: str) -> int:
-        """The process id of a node that runs; raises WorldError for one that has none."""
+        """Return a running node's process ID; raise WorldError if it has no process of its own."""
         node = self._node(name)
         node.look()
         if node.process_id is None:
@@ -371,24 +371,24 @@ class RealWorld(CommonWorld[RealNode]):
         return node.process_id
 
     def direct(self, name: str) -> Address:
-        """Where a node itself listens, past every relay."""
+        """Return the address that a node listens on, bypassing the relays."""
         return self._node(name).site.own
 
     def provide(self, name: str, call: Call) -> str:
-        """Provide a program for nodes that run programs."""
+        """Register a function as a script that nodes can run, and return its path."""
         path = self.workspace.make(PROGRAMS) / name
         self.provided.calls[str(path)] = call
-        if hasattr(socket, "AF_UNIX"):  # else only nodes of ours can run it
+        if hasattr(socket, "AF_UNIX"):  # otherwise only redislab nodes can run it
             if self._door is None:
                 self._door = Door(self.provided, path.parent, self.put_off)
                 self.background().call(self._door.open())
             self._door.write(path)
         return str(path)
 
-    # -- addresses that move -------------------------------------------------------------------
+    # -- floating addresses -------------------------------------------------------------------
 
     def announce(self, name: str, node: str) -> None:
-        """Let a host that has a floating address tell all others."""
+        """Send gratuitous ARP for a floating address from a node's host."""
         self._routes.announce(name, node, self._hosts())
 
     def send(self, source: str, target: str, data: bytes, arrived: Callable[[bytes], None]) -> None:
@@ -402,16 +402,16 @@ class RealWorld(CommonWorld[RealNode]):
 
     @property
     def directory(self) -> Path:
-        """Where the directories of all nodes are, or will be."""
+        """The parent of all node directories, which may not exist yet."""
         return self.workspace.path
 
     def files(self, name: str) -> dict[str, bytes]:
-        """The files in a node's `dir` and below."""
+        """Return the contents of all files under a node's `dir`, by relative path."""
         node = self._node(name)
         return read_files(node.directory, node.made)
 
     def put_files(self, name: str, files: Mapping[str, bytes]) -> None:
-        """Lay files into a node's `dir`."""
+        """Write files into a node's `dir`."""
         directory = self._node(name).directory
         self.workspace.make(name)
         for path, data in files.items():
@@ -420,7 +420,7 @@ class RealWorld(CommonWorld[RealNode]):
             target.write_bytes(data)
 
     def disk(self, name: str) -> SimDisk:
-        """What only the simulation has."""
+        """Raise WorldError: only the simulation has simulated disks."""
         raise WorldError(
             f"the files of {name} are real ones: `files` reads them; the world 'sim' has disks"
             " that fail when they are told to"
@@ -432,26 +432,26 @@ class RealWorld(CommonWorld[RealNode]):
         """Run a coroutine on the world's loop, and return its result.
 
         Raises:
-            TimeoutError: when it is not done within `timeout` seconds.
+            TimeoutError: If it does not finish within `timeout` seconds.
         """
         return self.background().call(coroutine, self._owner, timeout)
 
     def check_idle(self) -> None:
-        """Raises RuntimeError in the background thread."""
+        """Raise RuntimeError if called from the background thread."""
         if self._background is not None:
             self._background.check_outside()
 
     def run_for(self, seconds: float) -> None:
-        """Let that much time pass; raises RuntimeError as soon as the world is closed."""
+        """Sleep for `seconds`; raise RuntimeError as soon as the world is closed."""
         if progress.wait(self._is_over, check_span(seconds)):
             raise RuntimeError("the lab is closed")
 
     def run_until(self, moment: float) -> None:
-        """Let time pass up to a moment, or some microseconds more."""
+        """Sleep until `moment` on the world's clock, possibly a few microseconds longer."""
         self.run_for(max(0.0, moment - self.now))
 
     def put_off(self, seconds: float, action: Callable[[], object]) -> None:
-        """Do something after so many seconds, in a thread of its own."""
+        """Call `action` after `seconds`, in a separate thread."""
         timer = Timer(check_span(seconds), action)
         timer.name, timer.daemon = f"redislab-after-{seconds:g}-s", True
         with self._timers_lock:
@@ -461,7 +461,7 @@ class RealWorld(CommonWorld[RealNode]):
             self._timers = [*(each for each in self._timers if each.is_alive()), timer]
 
     def close(self) -> None:
-        """Stop everything and leave nothing behind."""
+        """Stop all nodes and release all resources."""
         with self._timers_lock:
             if self._is_over.is_set():
                 return
@@ -474,7 +474,7 @@ class RealWorld(CommonWorld[RealNode]):
                     node.end()
                     node.state = "stopped"
             for node in list(self._nodes.values()):
-                with suppress(OSError):  # one that never ran has none
+                with suppress(OSError):  # a node that never ran has no log
                     node.keep_log()
         finally:
             self._closed_at = time.monotonic()
@@ -493,11 +493,11 @@ class RealWorld(CommonWorld[RealNode]):
             self.workspace.close()
 
     def note_down(self, node: RealNode) -> None:
-        """A node listens no more."""
+        """Record that a node has stopped listening."""
         node.process_id = None
         self._routes.mark(node.handle.name, up=False)
 
-    # -- inside --------------------------------------------------------------------------------
+    # -- internals ----------------------------------------------------------------------------
 
     def _place_and_launch(self, spec: NodeSpec, handle: NodeHandle) -> None:
         name = handle.name
@@ -519,7 +519,7 @@ class RealWorld(CommonWorld[RealNode]):
         node.runs += 1
         node.launch()
         node.state = "running"
-        if self._is_over.is_set():  # since it began to start, in another thread
+        if self._is_over.is_set():  # another thread closed the world during startup
             node.end()
             node.state = "stopped"
             raise RuntimeError("the lab is closed")
@@ -527,7 +527,7 @@ class RealWorld(CommonWorld[RealNode]):
         self._journal.event(node.handle.name, "start", f"listens on port {node.handle.port}")
 
     def _prepare(self, spec: NodeSpec) -> NodeHandle:
-        """The name and the known address of a new node."""
+        """Validate a spec, and choose the new node's name and public address."""
         if self._is_over.is_set():
             raise RuntimeError("the lab is closed")
         check_program(spec)
@@ -574,18 +574,18 @@ class RealWorld(CommonWorld[RealNode]):
         self._routes.heal_one(source, target)
 
     def connections(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
-        """The class of a blocking client's connections on a host; puts in options."""
+        """Return the blocking connection class for a host, and add defaults to `options`."""
         options.setdefault("retry", Retry(ExponentialWithJitterBackoff(), CLIENT_RETRIES))
         find = self._dial_from(at)
 
         def dial(host: str, port: int) -> Dialing | None:
-            self.check_idle()  # no node of this loop could answer
+            self.check_idle()  # blocking the loop would stop its nodes from replying
             return find(host, port)
 
         return routed(RoutedConnection, dial)
 
     def async_connections(self, at: str, options: dict[str, Any]) -> type[redis.asyncio.Connection]:
-        """The same for an asyncio client."""
+        """Return the asyncio connection class for a host, and add defaults to `options`."""
         set_async_retry(options, ExponentialWithJitterBackoff())
         return routed(RoutedAsyncConnection, self._dial_from(at))
 

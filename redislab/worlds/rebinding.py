@@ -19,7 +19,7 @@ def with_globals(function: Any, **names: object) -> Any:
 
 
 def methods_with_globals(base: type, **names: object) -> dict[str, Any]:
-    """Return such copies of the methods of a class that use any of the names."""
+    """Return `with_globals` copies of those methods of a class that use any of the names."""
     return {
         name: with_globals(method, **names)
         for name, method in vars(base).items()
@@ -28,5 +28,5 @@ def methods_with_globals(base: type, **names: object) -> dict[str, Any]:
 
 
 def subclass_with_globals(base: type, **names: object) -> Any:
-    """Return a subclass that has those copies as its methods."""
+    """Return a subclass whose methods see other values for the given global names."""
     return type(base.__name__, (base,), {"__slots__": (), **methods_with_globals(base, **names)})

@@ -1,9 +1,9 @@
-"""The `redis` world: real redis-servers, Sentinels and proxies, started, watched and stopped by us.
+"""The `redis` world, which runs real redis-server, Sentinel and proxy processes.
 
-Each node has a directory of its own under one temporary directory, with its configuration file and
-its log. The processes and the directory are gone when the world is closed, and also when this
-process is killed: a watchdog (`watchdog.py`) sees to that. They are in a session of their own, so
-an interrupt of a notebook's cell does not reach them.
+Each node has its own directory under one temporary directory, with its configuration file and log.
+The processes and the directory are removed when the world is closed, or by a watchdog
+(`watchdog.py`) if this process is killed. The processes run in their own sessions, so interrupting
+a notebook cell does not affect them.
 """
 
 from __future__ import annotations
@@ -39,7 +39,8 @@ from redislab.worlds.real import RealNode, RealWorld
 if TYPE_CHECKING:
     from redislab.worlds.routes import Site
 
-# One that cannot start ends at once; on a busy machine the others take their time.
+# Generous, because a process that cannot start exits immediately, while on a busy machine a healthy
+# one can be slow.
 READY_SECONDS_MAX = 60.0
 READY_STEP_SECONDS = 0.005
 END_SECONDS_MAX = 5.0
@@ -48,15 +49,15 @@ OUTPUT_NAME = "output"
 
 
 class ProcessNode(RealNode):
-    """A node that is a process, and what runs now.
+    """A node that runs as a subprocess.
 
     Args:
-        world: whose it is.
-        spec: what it should be.
-        handle: its name and known address.
-        site: where it listens.
-        command: the program, and its arguments before the configuration file.
-        server: what the program is, if it is a real server or Sentinel.
+        world: The world that owns it.
+        spec: Its specification.
+        handle: Its name and public address.
+        site: Its public and private addresses.
+        command: The program and the arguments that precede the configuration file.
+        server: The program's description, if it is a real server or Sentinel.
     """
 
     def __init__(
@@ -84,7 +85,7 @@ class ProcessNode(RealNode):
         self._last_log: str | None = None
 
     def launch(self) -> None:
-        """Start it; the first time with a new configuration file, which it may rewrite."""
+        """Start the process; the first run gets a new configuration file, which it may rewrite."""
         self.configure()
         self._wait_for_address()
         with (self.home / OUTPUT_NAME).open("wb") as output:
@@ -105,7 +106,7 @@ class ProcessNode(RealNode):
             raise
 
     def end(self) -> None:
-        """`kill -9`."""
+        """Kill the process with SIGKILL."""
         process, self._process = self._process, None
         if process is not None:
             process.kill()
@@ -113,19 +114,19 @@ class ProcessNode(RealNode):
             self.world.workspace.ended(process.pid)
 
     def pause(self) -> None:
-        """`SIGSTOP`."""
+        """Send SIGSTOP to the process."""
         if self._process is not None:
             self._process.send_signal(signal.SIGSTOP)
 
     def resume(self) -> None:
-        """`SIGCONT`."""
+        """Send SIGCONT to the process."""
         if self._process is not None:
             self._process.send_signal(signal.SIGCONT)
 
     def check_reload(self, spec: NodeSpec) -> None:
-        """Raises WorldError if it would not take the file of a new spec.
+        """Raise WorldError if the proxy would reject the configuration in a new spec.
 
-        nutcracker is asked itself. It says no more than that it would not; why, ours can tell.
+        nutcracker validates the file itself but gives no reason, so redislab's parser supplies one.
         """
         if self._is_ours:
             super().check_reload(spec)
@@ -149,14 +150,15 @@ class ProcessNode(RealNode):
             raise WorldError(f"{self.handle.name} keeps its configuration: {said}")
 
     def reload(self) -> bool:
-        """SIGHUP, which nutcracker does not know."""
+        """Send SIGHUP to a redislab proxy; return False for nutcracker, which cannot reload."""
         if not self._is_ours or self._process is None:
             return False
         before = len(self.log())
         self._process.send_signal(signal.SIGHUP)
         if self.state == "running":
             self._wait_for_log("(SIGHUP) received", before)
-            # It says so before it reads the file; who is answered after that is answered by it.
+            # The signal is logged before the file is read. A reply on the stats port after that
+            # shows that the reload is complete.
             with socket.create_connection(
                 (LOCALHOST, proxies.stats_port(self.handle.port)), READY_SECONDS_MAX
             ) as told:
@@ -165,7 +167,7 @@ class ProcessNode(RealNode):
         return True
 
     def look(self) -> State:
-        """How it is; notices if it has ended by itself, as SHUTDOWN makes it."""
+        """Return the node's state, after checking whether it has exited, as on SHUTDOWN."""
         if self._process is not None and self._process.poll() is not None:
             self.world.workspace.ended(self._process.pid)
             self._process = None
@@ -173,7 +175,7 @@ class ProcessNode(RealNode):
         return self.state
 
     def log(self) -> str:
-        """What it printed, and its log file."""
+        """Return the process's output, followed by its log file."""
         if self._last_log is not None:
             return self._last_log
         output = (self.home / OUTPUT_NAME).read_text(errors="replace")
@@ -181,11 +183,11 @@ class ProcessNode(RealNode):
         return output + (log.read_text(errors="replace") if log.is_file() else "")
 
     def keep_log(self) -> None:
-        """Read it for the last time."""
+        """Copy the log into memory before the files are deleted."""
         self._last_log = self.log()
 
     def log_lines(self) -> list[LogLine]:
-        """The lines of its log that say when they were written."""
+        """Return the log lines that have a timestamp."""
         found: list[LogLine] = []
         for text in self.log().splitlines():
             time = written_at(text)
@@ -194,7 +196,7 @@ class ProcessNode(RealNode):
         return found
 
     def directives(self) -> Directives:
-        """With what a process is told of where it runs."""
+        """Return the directives, adding `daemonize`, `logfile` and `dir` for a process."""
         config = super().directives()
         config["daemonize"] = "no"
         config.setdefault("logfile", LOG_NAME)
@@ -202,7 +204,7 @@ class ProcessNode(RealNode):
         return config if self.server is None else self.server.fitting(config)
 
     def _wait_for_log(self, text: str, since: int) -> None:
-        """Wait until it has logged a text; raises WorldError if it does not."""
+        """Wait for `text` to appear in the log after offset `since`, or raise WorldError."""
         ends = time.monotonic() + READY_SECONDS_MAX
         while text not in self.log()[since:]:
             if time.monotonic() > ends or self.look() != "running":
@@ -210,11 +212,11 @@ class ProcessNode(RealNode):
             time.sleep(READY_STEP_SECONDS)
 
     def _wait_for_address(self) -> None:
-        """Wait until it can listen.
+        """Wait until the node's address can be bound.
 
-        A process that is killed while it forks (BGSAVE) leaves a child, which has the listening
-        socket as well until it comes to close it. Should somebody else listen there for good, the
-        program itself says so.
+        A process that is killed while it forks (BGSAVE) leaves a child that holds the listening
+        socket until it closes it. If another program keeps the address, the node itself reports the
+        error.
         """
         ends = time.monotonic() + READY_SECONDS_MAX
         while time.monotonic() < ends:
@@ -230,13 +232,13 @@ class ProcessNode(RealNode):
             time.sleep(READY_STEP_SECONDS)
 
     def _wait_until_ready(self, process: subprocess.Popen[bytes]) -> None:
-        """Wait until it answers; raises WorldError with its last words if it ends.
+        """Wait for a reply to PING; raise WorldError with the end of the log on exit or timeout.
 
-        While it says that it loads its data, it is waited for as long as that takes.
+        The deadline is extended for as long as the server replies that it is loading its data.
         """
         ends = time.monotonic() + READY_SECONDS_MAX
         host, port = self.site.own
-        # Who has not told the password is refused also while it loads.
+        # Authenticate, because a client without the password gets the same error during loading.
         options: dict[str, Any] = {"password": self.spec.config.get("requirepass") or None}
         if proxies.is_proxy(self.spec):
             options = proxies.CLIENT_OPTIONS
@@ -248,7 +250,7 @@ class ProcessNode(RealNode):
                 try:
                     probe.ping()
                 except (redis.AuthenticationError, redis.ResponseError):
-                    return  # It asks for another password, so it is there.
+                    return  # It rejects the password, so it is up.
                 except redis.BusyLoadingError:
                     ends = time.monotonic() + READY_SECONDS_MAX
                     time.sleep(READY_STEP_SECONDS)
@@ -266,16 +268,15 @@ class ProcessNode(RealNode):
 
 
 class RedisWorld(RealWorld):
-    """Real processes of Redis.
+    """The world that runs real Redis processes.
 
     Args:
-        seed: for the other worlds' sake; real processes draw from the machine.
-        program: the server to run, by its path or a name on the PATH; None is the one that
-            `programs.py` finds.
-        options: those of `RealWorld`.
+        seed: Accepted for consistency with the other worlds; real processes ignore it.
+        program: The server's path or name on the PATH; None uses the one that `programs.py` finds.
+        options: Passed to `RealWorld`.
 
     Raises:
-        ProgramMissingError: when there is none.
+        ProgramMissingError: If no server is installed.
     """
 
     name = "redis"
@@ -286,11 +287,11 @@ class RedisWorld(RealWorld):
 
     @property
     def server(self) -> Server:
-        """The real one that it runs."""
+        """The real server that this world runs."""
         return self._real
 
     def make_node(self, spec: NodeSpec, handle: NodeHandle, site: Site) -> RealNode:
-        """A real one, or one of ours if the spec says so."""
+        """Create a real node, or a redislab node if the spec asks for it."""
         if spec.real is False:
             from redislab.worlds.live import Guest
 
@@ -299,16 +300,16 @@ class RedisWorld(RealWorld):
 
 
 class OwnProcessWorld(RealWorld):
-    """The `live` world with a process for each node: `redislab server` where Redis would run.
+    """The `live` world with one process per node, which runs `redislab server` instead of Redis.
 
-    For measurements: a node that shares an interpreter with its client measures how the two take
-    turns.
+    Use it for measurements: a node that shares an interpreter with its client would only measure
+    their contention.
     """
 
     name = "live"
 
     def make_node(self, spec: NodeSpec, handle: NodeHandle, site: Site) -> RealNode:
-        """One of ours as a program of its own, or a real one if the spec says so."""
+        """Create a redislab subprocess node, or a real one if the spec asks for it."""
         if spec.real:
             return real_node(self, spec, handle, site)
         own = [sys.executable, "-m", "redislab", _COMMANDS[spec.program]]
@@ -322,10 +323,10 @@ def real_node(
     site: Site,
     server: Server | None = None,
 ) -> ProcessNode:
-    """A node that is the real program of its kind; `server` is the one to take.
+    """Create a node that runs the real program; `server` overrides the default server.
 
     Raises:
-        ProgramMissingError: there is none.
+        ProgramMissingError: If the program is not installed.
     """
     if proxies.is_proxy(spec):
         return ProcessNode(world, spec, handle, site, [real_proxy()])

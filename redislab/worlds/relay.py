@@ -1,17 +1,16 @@
-"""A TCP relay on the loopback: what stands between real sockets, so that a link can be cut.
+"""A loopback TCP relay that injects network faults between real sockets.
 
-The simulated network can be cut because it is ours. Between real sockets a relay stands in:
-whoever dials a node reaches the relay, the relay dials the node, and what the relay does not pass
-on is cut off. As with a cut cable, nobody is told: bytes stay where they are, connections stay
-open, and after `heal` everything goes on, without TCP's wait for the next retransmission.
+A client that connects to a node reaches the relay, which connects to the node and forwards data
+unless the link is cut. As with a cut cable, neither side is notified: data stays queued,
+connections stay open, and after `heal` traffic resumes, without TCP's retransmission delay.
 
-A `Way` is what may pass from one host to another, over all their connections; a connection has two,
-one for each direction. A `_Pipe` carries one direction of one connection. Bytes that nothing holds
-up are handed on in the event in which they came.
+A `Link` holds the fault state from one host to another, for all their connections; a connection
+uses two, one per direction. A `_Pipe` carries one direction of one connection. Data that is not
+delayed is forwarded in the callback that received it.
 
-A real cut differs in two things that cannot be had from outside the kernel: a connection that is
-opened through a cut stands at once (and then waits), and one to a node that does not run breaks
-instead of being refused, unless nothing is cut: then the relay does not listen either.
+Two effects of a real cut cannot be reproduced outside the kernel. A connection opened across a cut
+is established immediately (and then stalls). A connection to a stopped node is reset rather than
+refused, unless nothing is cut, in which case the relay does not listen either.
 """
 
 from __future__ import annotations
@@ -29,9 +28,9 @@ from typing import Any, Literal, NamedTuple
 
 Address = tuple[str, int]
 
-# What a direction holds on its way; beyond it the sender is not read any more.
+# The most bytes queued per direction; beyond this, the relay stops reading from the sender.
 HELD_BYTES_MAX = 1024 * 1024
-# uvloop counts in milliseconds, and may call back a part of one too soon.
+# uvloop's timers have millisecond resolution and may fire slightly early.
 TICK_SECONDS = 0.001
 
 _EOF = object()
@@ -40,12 +39,12 @@ _NO_LINGER = struct.pack("ii", 1, 0)
 
 
 class Way:
-    """What may pass from one host to another.
+    """The fault state of the traffic from one host to another.
 
     Attributes:
-        is_cut: nothing does.
-        delay_seconds: how long everything is held.
-        jitter_seconds: up to this much longer, drawn evenly.
+        is_cut: Whether all traffic is blocked.
+        delay_seconds: The added latency.
+        jitter_seconds: The maximum extra latency, drawn uniformly.
     """
 
     def __init__(self, random: Random) -> None:
@@ -57,16 +56,16 @@ class Way:
         self._healed: list[asyncio.Future[None]] = []
 
     def cut(self) -> None:
-        """Let nothing pass from now on."""
+        """Block all traffic."""
         self.is_cut = True
 
     def drop(self) -> None:
-        """Break every connection that goes this way; both of its ends get RST."""
+        """Break every connection on this link; both ends get RST."""
         for pipe in list(self._pipes):
             pipe.source.connection.drop()
 
     def heal(self) -> None:
-        """Let everything pass, what was held back first."""
+        """Remove the cut and the delay, and deliver queued data first."""
         self.is_cut = False
         self.delay_seconds = self.jitter_seconds = 0.0
         for pipe in list(self._pipes):
@@ -77,35 +76,35 @@ class Way:
                 future.set_result(None)
 
     async def opened(self) -> None:
-        """Wait until it is not cut."""
+        """Wait until the link is not cut."""
         while self.is_cut:
             future = asyncio.get_running_loop().create_future()
             self._healed.append(future)
             await future
 
     def hold_seconds(self) -> float:
-        """How long what comes now is held, chance included."""
+        """Return the delay in seconds for the next item, including random jitter."""
         if self.jitter_seconds:
             return self.delay_seconds + self.jitter_seconds * self._random.random()
         return self.delay_seconds
 
     def join(self, pipe: _Pipe) -> None:
-        """A pipe goes this way."""
+        """Register a pipe that uses this link."""
         self._pipes[pipe] = None
 
     def leave(self, pipe: _Pipe) -> None:
-        """It is over."""
+        """Unregister a closed pipe."""
         self._pipes.pop(pipe, None)
 
 
 class Passage(NamedTuple):
-    """How a connection gets to the node.
+    """The path of a relayed connection to a node.
 
     Attributes:
-        there, back: the two ways.
-        target: where the node listens; None is where the relay's own does.
-        fate: what becomes of bytes that come for it now; None if they always pass. Of a floating
-            address, which may have moved, they may get no answer, or a reset.
+        forward, back: The links to and from the node.
+        target: The node's address; None uses the relay's default target.
+        disposition: Returns what happens to data sent at this moment; None if it always passes.
+            Data for a floating address that has moved may get no response, or a reset.
     """
 
     there: Way
@@ -115,11 +114,11 @@ class Passage(NamedTuple):
 
 
 class _Pipe:
-    """One direction of a connection: bytes, then its end or a break, in order.
+    """One direction of a connection, which delivers data and then EOF or a reset, in order.
 
     Args:
-        way: what may pass.
-        source: the end that the bytes come from.
+        way: The link whose faults apply.
+        source: The endpoint that the data comes from.
     """
 
     def __init__(self, way: Way, source: _End) -> None:
@@ -136,16 +135,16 @@ class _Pipe:
 
     @property
     def is_held(self) -> bool:
-        """Whether something waits here to be handed on."""
+        """Whether anything is waiting to be delivered."""
         return bool(self._queue)
 
     def begin(self, target: _End) -> None:
-        """The other end stands: what has come so far may go there."""
+        """Set the target endpoint, and deliver what has been queued so far."""
         self.target = target
         self.pump()
 
     def take(self, item: Any) -> None:
-        """Bytes, the end, or the break of the connection come in."""
+        """Accept data, EOF or a reset, and deliver or queue it."""
         now = time.monotonic()
         # Jitter does not reorder.
         due = self._last_due = max(self._last_due, now + self.way.hold_seconds())
@@ -160,7 +159,7 @@ class _Pipe:
         self.pump()
 
     def pump(self) -> None:
-        """Hand on what is due."""
+        """Deliver the queued items that are due."""
         self._cancel_timer()
         queue, now = self._queue, time.monotonic()
         while queue and not self.way.is_cut and self.target is not None:
@@ -176,7 +175,7 @@ class _Pipe:
             self._deliver(item)
 
     def close(self) -> None:
-        """Carry nothing any more."""
+        """Discard the queue and detach from the link."""
         self.way.leave(self)
         self._queue.clear()
         self._cancel_timer()
@@ -198,7 +197,7 @@ class _Pipe:
 
 
 class _End(asyncio.Protocol):
-    """One end of a relayed connection: what it hears goes into `out`, and `inward` writes to it."""
+    """One end of a relayed connection: received data goes into `out`; `inward` writes to it."""
 
     transport: asyncio.Transport
     out: _Pipe
@@ -235,36 +234,36 @@ class _End(asyncio.Protocol):
 
     @property
     def is_open(self) -> bool:
-        """Whether it can be read and written."""
+        """Whether the transport can be read and written."""
         return not self.is_lost and not self.transport.is_closing()
 
     def hold(self, reason: object) -> None:
-        """Read no more, for one reason more."""
+        """Pause reading, and record the reason."""
         if not self._held_by and self.is_open:
             self.transport.pause_reading()
         self._held_by[reason] = None
 
     def release(self, reason: object) -> None:
-        """Read again, if that was the last reason not to."""
+        """Remove a reason for pausing, and resume reading if it was the last."""
         if self._held_by.pop(reason, self) is None and not self._held_by and self.is_open:
             self.transport.resume_reading()
 
     def write(self, data: bytes) -> None:
-        """Bytes from the other end."""
+        """Write data from the other endpoint."""
         if self.is_open:
             self.transport.write(data)
 
     def finish_writing(self) -> None:
-        """The other end writes no more; when neither does, the connection is over."""
+        """Forward the other endpoint's EOF, and close the connection once both have sent one."""
         if self.out.ended and self.inward.ended:
             self.connection.finish()
         elif self.is_open:
-            # The peer may have gone this moment.
+            # The peer may have just disconnected.
             with contextlib.suppress(OSError):
                 self.transport.write_eof()
 
     def reset(self) -> None:
-        """The other end broke: so does this one, with RST."""
+        """Abort this endpoint with RST, because the other one broke."""
         if not self.is_lost:
             with contextlib.suppress(OSError):
                 found = self.transport.get_extra_info("socket")
@@ -273,7 +272,7 @@ class _End(asyncio.Protocol):
 
 
 class _Connection:
-    """A connection through a relay: two ends, and a pipe for each direction."""
+    """A relayed connection: two endpoints, and a pipe for each direction."""
 
     def __init__(self, relay: Relay) -> None:
         self.relay = relay
@@ -286,12 +285,12 @@ class _Connection:
         self._dialing: asyncio.Task[None] | None = None
 
     def made(self, end: _End) -> None:
-        """An end stands."""
+        """Set up the pipes and connect to the node, once the client's endpoint is accepted."""
         if end is self.far:
             return
         peer = end.transport.get_extra_info("peername")
         if peer is None or self.relay.is_over:
-            # Gone before it was accepted, as the relay may be.
+            # The peer disconnected before it was accepted, or the relay has stopped.
             self.is_over = True
             end.transport.abort()
             return
@@ -303,7 +302,7 @@ class _Connection:
         self._dialing = asyncio.get_running_loop().create_task(self._dial(there, back))
 
     def passes(self) -> bool:
-        """Whether bytes for a floating address get to the node that this connection is with."""
+        """Return whether data for a floating address reaches this node; reset if it has moved."""
         fate = "passes" if self.fate is None else self.fate()
         if fate == "reset":
             self.drop()
@@ -311,12 +310,12 @@ class _Connection:
         return fate == "passes"
 
     def send_again(self) -> None:
-        """Send again what nobody has answered, as TCP does: the address may have moved."""
+        """Emulate TCP's retransmission of unacknowledged data, since the address may have moved."""
         if self._is_unanswered or self._dialing is not None or self.near.out.is_held:
             self.passes()
 
     def lost(self, end: _End) -> None:
-        """An end is gone: unless all was said, the other end hears of it as a break."""
+        """Handle a lost endpoint; the other gets a reset unless the connection closed cleanly."""
         both = self.near.is_lost and self.far.is_lost
         if not self.is_over:
             end.out.take(_BROKEN)
@@ -326,13 +325,13 @@ class _Connection:
             self._forget()
 
     def finish(self) -> None:
-        """Both sides have said that they write no more."""
+        """Close gracefully, after both sides have sent EOF."""
         self.is_over = True
         self.near.transport.close()
         self.far.transport.close()
 
     def close(self) -> None:
-        """Drop it."""
+        """Abort both endpoints and unregister the connection."""
         self.is_over = True
         if self._dialing is not None:
             self._dialing.cancel()
@@ -342,7 +341,7 @@ class _Connection:
         self._forget()
 
     def drop(self) -> None:
-        """Break it, at both ends."""
+        """Reset both endpoints with RST."""
         for end in (self.near, self.far):
             if hasattr(end, "transport"):
                 end.reset()
@@ -354,7 +353,7 @@ class _Connection:
             self.far.out.close()
 
     async def _dial(self, there: Way, back: Way) -> None:
-        """Connect to the node, as soon as a SYN gets there and its answer back."""
+        """Connect to the node, as soon as both links are open for the TCP handshake."""
         try:
             await there.opened()
             await back.opened()
@@ -374,18 +373,17 @@ class _Connection:
 
 
 class Relay:
-    """Listens where a node is known to be, and passes connections on to where it is.
+    """Listens on a node's public address and forwards connections to its private address.
 
     Args:
-        target: where the node listens.
-        ways: the two ways of a connection from an address, to the node and back, or more of a
-            `Passage`.
-        address: where to listen; port 0 is a free one.
-        refused: called when the node has refused a connection.
+        target: The address that the node listens on.
+        ways: Maps a peer address to the links to and from the node, or to a full `RelayPath`.
+        address: The address to listen on; port 0 picks a free port.
+        refused: Called when the node refuses a connection.
 
     Attributes:
-        address: where it listens.
-        is_over: whether it was stopped.
+        address: The address that the relay listens on.
+        is_stopped: Whether the relay has been stopped.
     """
 
     def __init__(
@@ -406,12 +404,12 @@ class Relay:
         self._reserved: socket.socket | None = None
 
     async def listen(self) -> None:
-        """Take connections, unless it was stopped; raises OSError if its address is taken."""
+        """Start accepting connections unless stopped; raise OSError if the address is in use."""
         if self._server is not None or self.is_over:
             return
         if self._reserved is None and sys.platform == "linux":
-            # Bound and not listening, it keeps the port while connections are refused. Elsewhere
-            # than on Linux no second socket could listen beside it.
+            # A bound socket that does not listen reserves the port while connections are refused.
+            # Only Linux lets a second socket listen on the same port.
             self._reserved = socket.socket()
             self._reserved.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             self._reserved.bind(self.address)
@@ -422,13 +420,13 @@ class Relay:
         self.address = self._server.sockets[0].getsockname()[:2]
 
     def refuse(self) -> None:
-        """Take no connections, as a kernel does on a port on which nobody listens."""
+        """Stop listening, so that the kernel refuses new connections."""
         if self._server is not None:
             self._server.close()
             self._server = None
 
     def stop(self) -> None:
-        """Close the port and every connection, for good."""
+        """Close the port and all connections permanently."""
         self.is_over = True
         self.refuse()
         if self._reserved is not None:

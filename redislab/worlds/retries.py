@@ -10,10 +10,10 @@ from redislab.worlds.base import CLIENT_RETRIES
 
 
 def set_async_retry(options: dict[str, Any], backoff: AbstractBackoff) -> None:
-    """Make `options["retry"]` a policy that an asyncio client can use; `backoff` is the default's.
+    """Make `options["retry"]` usable by an asyncio client; the default policy uses `backoff`.
 
-    A blocking `Retry` is converted. Given one, redis-py's asyncio client never retries before 8.2,
-    and warns from 8.2 on.
+    A blocking `Retry` is converted, because with one, redis-py's asyncio client never retries
+    before 8.2 and warns since 8.2.
     """
     retry = options.setdefault("retry", AsyncRetry(backoff, CLIENT_RETRIES))
     if isinstance(retry, Retry):

@@ -1,33 +1,32 @@
-"""How hosts of the real worlds reach each other, so that faults can be put between any two of them.
+"""Route connections in the real worlds, so that faults can be injected between any two hosts.
 
-Everything happens on the loopback of one machine, where nothing tells two hosts apart. Three ways
-to change that were weighed:
+Everything runs on one machine's loopback interface, where hosts are indistinguishable. Three
+designs were considered:
 
-- A relay for each ordered pair of hosts, each on a port of its own, and `replicaof 127.0.0.1 PORT`
-  with the port of the pair. That ends where nodes tell each other addresses, as Sentinels, Cluster
-  and INFO do: the address of a node would have to be another one for everybody who hears it.
-- An address out of 127.0.0.0/8 for each node, listened on and dialed from, and seen by all. But
-  Redis's protected mode takes only 127.0.0.1 for the loopback, and refuses everybody else.
-- What is built here: a node is known to all as 127.0.0.1 and its port, as in `sim` and as on a
-  reader's own machine. There a relay listens. The node itself listens on the same port of an
-  address of its own, 127.1.0.1, 127.1.0.2 ..., and dials from it (`bind-source-addr`), which
-  tells the relay who dials. The relay goes on from 127.0.0.1. So every address that anybody sees,
-  announces or configures is the same, and programs that are no part of the lab (redis-cli, a
-  client in another language) come in as the host "client". Only those who tell others their own
-  address off a socket must be told it: a node of a cluster (`cluster-announce-ip`) and a Sentinel
-  (`sentinel announce-ip`), which is done here. And MIGRATE minds no `bind-source-addr`: there the
-  relay asks the system whose process dials.
+- A relay for each ordered pair of hosts, each on its own port, and `replicaof 127.0.0.1 PORT` with
+  the pair's port. This fails when nodes exchange addresses, as Sentinel, Cluster and INFO do,
+  because a node would need a different address for each recipient.
+- An address from 127.0.0.0/8 for each node, used to listen and to connect, and visible to all. But
+  Redis's protected mode only treats 127.0.0.1 as the loopback, and refuses other addresses.
+- The design used here. A node's public address is 127.0.0.1 and its port, as in `sim` and on a
+  reader's own machine, and a relay listens there. The node listens on the same port of a private
+  address (127.1.0.1, 127.1.0.2 ...) and connects from it (`bind-source-addr`), which identifies it
+  to the relay. The relay connects onward from 127.0.0.1. So the addresses that are seen, announced
+  and configured all agree, and external programs (redis-cli, clients in other languages) appear as
+  the host "client". Only nodes that announce an address read from a socket need extra
+  configuration, which is added here: cluster nodes (`cluster-announce-ip`) and Sentinels (`sentinel
+  announce-ip`). MIGRATE ignores `bind-source-addr`, so the relay asks the system which process is
+  connecting.
 
-One relay for each port of a node, then, and a `Way` for each ordered pair of hosts. macOS has only
-127.0.0.1 unless its owner adds more (`sudo ifconfig lo0 alias 127.1.0.1`). There a node listens on
-another port and announces the known one (`replica-announce-port`, `cluster-announce-port`); the
-relay knows our own code's connections by their local port, and asks the system whose all others
-are (`dialers.py`).
+So there is one relay per node port, and one `Link` per ordered pair of hosts. macOS has only
+127.0.0.1 unless aliases are added (`sudo ifconfig lo0 alias 127.1.0.1`). There, a node listens on
+another port and announces the public one (`replica-announce-port`, `cluster-announce-port`); the
+relay identifies redislab's connections by source port, and asks the system about all others
+(`dialers.py`).
 
-A lab of a single node pays for none of this: its node listens where it is known to be, connections
-go straight, and what is measured without a fault is the node and not a relay. The first fault
-between a client and the node starts a relay beside it; what is connected between them is then
-broken off, once, and comes back through the relay.
+A single-node lab has none of this overhead: its node listens on its public address and connections
+are direct, so measurements without faults do not include a relay. The first fault between a client
+and the node starts a relay; their existing connections are broken once, and reconnect through it.
 """
 
 from __future__ import annotations
@@ -56,15 +55,15 @@ if TYPE_CHECKING:
 
 @dataclass(slots=True)
 class Site:
-    """Where a node is.
+    """A node's addresses and relays.
 
     Attributes:
-        known: where everybody dials it.
-        own: where it listens itself.
-        directives: what it must be told beside `port` and `bind`, so that others find it.
-        relays: what listens in its place.
-        is_up: whether it listens, as far as is known.
-        straight: connections that went past all relays, by the host they came from.
+        public_address: The address that clients and other nodes connect to.
+        private_address: The address that the node itself listens on.
+        directives: The configuration it needs, besides `port` and `bind`, to be reachable.
+        relays: The relays that listen on its behalf.
+        is_up: Whether it is believed to be listening.
+        direct_connections: The connections that bypass the relays, by source host.
     """
 
     known: Address
@@ -77,12 +76,12 @@ class Site:
 
 @dataclass(frozen=True, slots=True)
 class Dialing:
-    """How a host connects to a node.
+    """The parameters for connecting from a host to a node.
 
     Attributes:
-        address: what to connect to.
-        local: what to connect from; None is anything.
-        opened: to be called with the connection: a socket, or a transport that has one.
+        address: The address to connect to.
+        local: The source address to bind, or None for any.
+        on_connect: Must be called with the new socket, or a transport that has one.
     """
 
     address: Address
@@ -91,13 +90,13 @@ class Dialing:
 
 
 class Routes:
-    """The hosts of a world, where its nodes are, and what may pass between any two.
+    """A world's routing table: its hosts, node addresses and the links between hosts.
 
     Args:
-        random: of the jitter of delays.
-        background: gives the thread that relays run in; called when the first one is needed.
-        relayed: whether every node is behind a relay from the start.
-        own_addresses: whether a host has an address of its own; None is where the machine can.
+        random: The random source for jitter.
+        background: Returns the thread that relays run in; not called until one is needed.
+        relayed: Whether every node is behind a relay from the start.
+        own_addresses: Whether each host has its own address; None enables that if supported.
     """
 
     def __init__(
@@ -117,10 +116,11 @@ class Routes:
         self._addresses: dict[str, str] = {}
         self._names: dict[str, str] = {}
         self._floating: dict[str, tuple[Floating, Relay]] = {}
-        # Where hosts share an address: whose a local port is. And what asks the system that.
+        # If hosts share an address: the host of each source port, and a fallback that asks the
+        # system.
         self._ports: dict[int, str] = {}
         self._find_process: Finder = lambda _near, _far: None
-        # What is sent to a floating address that nobody has goes this way.
+        # The link for traffic to a floating address that no host holds.
         self._nowhere = Way(random)
         self._nowhere.is_cut = True
 
@@ -129,16 +129,16 @@ class Routes:
     def add(
         self, name: str, known: Address, *, with_bus: bool = False, is_sentinel: bool = False
     ) -> Site:
-        """A new node, before it is started.
+        """Register a node before it is started, and set up its relays.
 
         Args:
-            name: of its host.
-            known: the address that it is to be known by.
-            with_bus: whether it also listens on the port of Cluster's bus.
-            is_sentinel: whether it is a Sentinel, which takes its own address off its sockets.
+            name: Its host name.
+            known: Its public address.
+            with_bus: Whether it also listens on a cluster bus port.
+            is_sentinel: Whether it is a Sentinel, which reads its own address from its sockets.
 
         Raises:
-            OSError: when the address is taken.
+            OSError: If the address is in use.
         """
         site = Site(known, known)
         self._sites[name] = site
@@ -176,30 +176,30 @@ class Routes:
         return site
 
     def remove(self, name: str) -> None:
-        """A node could not be started: forget it."""
+        """Unregister a node that failed to start, and stop its relays."""
         site = self._sites.pop(name)
         for relay in site.relays:
             self._background().do(relay.stop)
 
     def site(self, name: str) -> Site:
-        """Where a node is."""
+        """Return a node's addresses and relays."""
         return self._sites[name]
 
     def mark(self, name: str, *, up: bool) -> None:
-        """A node listens from now on, or does not."""
+        """Record whether a node is listening, and update its relays."""
         site = self._sites[name]
         site.is_up = up
         if site.relays and self.relayed:
             self._background().settle(self._tend(name, site))
 
     def find_processes_by(self, find: Finder) -> None:
-        """What knows whose a connection is, where the address does not tell."""
+        """Set the function that finds a connection's owner when its address is ambiguous."""
         self._find_process = find
 
-    # -- addresses that move -------------------------------------------------------------------
+    # -- floating addresses -------------------------------------------------------------------
 
     def add_floating(self, name: str) -> Floating:
-        """A new floating address."""
+        """Create a floating address and its relay."""
 
         def ways(peer: Address) -> Passage:
             source = self._who(peer, relay.address)
@@ -221,7 +221,7 @@ class Routes:
         return floating
 
     def announce(self, name: str, host: str, hosts: Iterable[str]) -> None:
-        """All hosts that hear one send there what is for a floating address; on the loop."""
+        """Send gratuitous ARP from `host` to the hosts it can reach. Call on the loop."""
         floating, relay = self._floating[name]
         hearers = [each for each in hosts if self.reaches(host, each)]
         floating.announce(host, hearers, time.monotonic())
@@ -229,14 +229,14 @@ class Routes:
             connection.send_again()
 
     def reaches(self, source: str, target: str) -> bool:
-        """Whether messages get from one host to another, and back."""
+        """Return whether two hosts can reach each other in both directions."""
         return not any(
             way is not None and way.is_cut
             for way in (self._ways.get((source, target)), self._ways.get((target, source)))
         )
 
     def send(self, source: str, target: str, data: bytes, arrived: Callable[[bytes], None]) -> None:
-        """Send a datagram; on the loop."""
+        """Send a datagram. Must be called on the loop."""
         way = self._way(source, target)
         if not way.is_cut:
 
@@ -249,19 +249,19 @@ class Routes:
     # -- faults --------------------------------------------------------------------------------
 
     def cut(self, source: str, target: str) -> None:
-        """Let nothing through from one host to the other, whichever of them connected."""
+        """Block traffic from `source` to `target`, regardless of which one connected."""
         self._divert(source, target)
         self._background().do(self._way(source, target).cut)
         self._tend_all()
 
     def delay(self, source: str, target: str, seconds: float, jitter: float) -> None:
-        """Hold everything from one host to the other."""
+        """Delay traffic from `source` to `target`."""
         self._divert(source, target)
         way = self._way(source, target)
         way.delay_seconds, way.jitter_seconds = seconds, jitter
 
     def drop(self, a: str, b: str) -> None:
-        """Break every connection between two hosts, and lose what is under way on it."""
+        """Break every connection between two hosts, and discard its in-flight data."""
         for source, target in ((a, b), (b, a)):
             site = self._sites.get(target)
             for connection in site.straight.pop(source, ()) if site is not None else ():
@@ -271,13 +271,13 @@ class Routes:
                 self._background().do(way.drop)
 
     def heal(self) -> None:
-        """Undo every cut and delay; relays stay, open."""
+        """Remove all cuts and delays. The relays stay in place."""
         for way in list(self._ways.values()):
             self._background().do(way.heal)
         self._tend_all()
 
     def heal_one(self, source: str, target: str) -> None:
-        """Undo the cut and the delay from one host to the other."""
+        """Remove the cut and the delay from `source` to `target`."""
         way = self._ways.get((source, target))
         if way is not None:
             self._background().do(way.heal)
@@ -293,7 +293,7 @@ class Routes:
     # -- connecting ----------------------------------------------------------------------------
 
     def dial(self, source: str, host: str, port: int) -> Dialing | None:
-        """How a host connects to a node's address; None for an address that is no node's."""
+        """Return the route from a host to an address, or None if it is not a node's address."""
         for floating, relay in self._floating.values():
             if (host, port) == (floating.handle.host, floating.handle.port):
                 return Dialing(relay.address, self._local_address(source), _forget)
@@ -315,12 +315,12 @@ class Routes:
 
     @property
     def has_own_addresses(self) -> bool:
-        """Whether a host has an address of its own."""
+        """Whether each host has its own loopback address."""
         if self._own_addresses is None:
             self._own_addresses = _has_address(_own_address(0))
         return self._own_addresses
 
-    # -- inside --------------------------------------------------------------------------------
+    # -- internals ----------------------------------------------------------------------------
 
     def _way(self, source: str, target: str) -> Way:
         way = self._ways.get((source, target))
@@ -334,7 +334,7 @@ class Routes:
             return self._way(source, name), self._way(name, source)
 
         def refused() -> None:
-            # It has ended by itself, and from now on the kernel may say so.
+            # The node has exited on its own, so let the kernel refuse further connections.
             if self.relayed and not self._has_cut(name):
                 for relay in self._sites[name].relays:
                     relay.refuse()
@@ -343,7 +343,7 @@ class Routes:
         return relay
 
     def _divert(self, source: str, target: str) -> None:
-        """Let a straight node's connections come through a relay from now on."""
+        """Route a directly connected node's connections through a relay."""
         if self.relayed:
             return
         nodes = [name for name in (source, target) if name in self._sites]
@@ -361,7 +361,7 @@ class Routes:
                 _shut(connection)
 
     async def _tend(self, name: str, site: Site) -> None:
-        """Listen for a node that runs, or that somebody cannot see is gone; else refuse."""
+        """Listen if the node is up, or if a cut hides that it is down; otherwise refuse."""
         for relay in site.relays:
             if site.is_up or self._has_cut(name):
                 await relay.listen()
@@ -378,7 +378,7 @@ class Routes:
         return any(way.is_cut and name in pair for pair, way in list(self._ways.items()))
 
     def _find(self, host: str, port: int) -> tuple[str, int] | None:
-        """The node that an address is of, and how far its port is from the first one."""
+        """Return the node at an address and the offset from its client port, or None."""
         for name, site in self._sites.items():
             if host in {site.known[0], LOCALHOST, "localhost"}:
                 if port == site.known[1]:
@@ -388,14 +388,14 @@ class Routes:
         return None
 
     def _who(self, peer: Address, here: Address) -> str:
-        """The host that connects from an address; strangers are on the clients' host."""
+        """Return the host behind a peer address; unknown peers count as the client host."""
         name = self._names.get(peer[0]) or self._ports.pop(peer[1], None)
         if name is None:
             name = self._find_process(peer, here)
         return name or CLIENT
 
     def _local_address(self, source: str) -> Address:
-        """What a host connects from, so that a relay knows it."""
+        """Return a source address that identifies the host to a relay."""
         if self.has_own_addresses:
             return self._address_of(source), 0
         port = source_port()
@@ -411,7 +411,7 @@ class Routes:
 
 
 def is_taken(failure: BaseException) -> bool:
-    """Whether a node could not start because somebody else has its port."""
+    """Return whether a node failed to start because its port is in use."""
     if isinstance(failure, OSError) and failure.errno == errno.EADDRINUSE:
         return True
     return "Address already in use" in str(failure)
@@ -431,24 +431,25 @@ def _has_address(address: str) -> bool:
 
 
 def _forget(_connection: Any) -> None:
-    """Nobody breaks off what a relay carries, or what the lab watches with."""
+    """Do nothing: relayed and observer connections do not need to be tracked."""
 
 
 def _shut(connection: Any) -> None:
-    """Break a connection off, from whichever thread."""
+    """Shut down a connection, from any thread."""
     if not isinstance(connection, socket.socket):
         if connection.is_closing():
             return
         connection = connection.get_extra_info("socket")
-    # A second descriptor, for the first belongs to a loop that may run in another thread.
+    # Use a duplicate descriptor, because the original belongs to a loop that may run in another
+    # thread.
     with contextlib.suppress(OSError, ValueError), _twin(connection) as twin:
         twin.shutdown(socket.SHUT_RDWR)
 
 
 def _twin(connection: Any) -> socket.socket:
-    """Another socket for the same connection."""
+    """Return a duplicate socket for a connection."""
     try:
         twin: socket.socket = connection.dup()
-    except TypeError:  # uvloop's socket is but a number
+    except TypeError:  # uvloop's socket only wraps a file descriptor
         return socket.socket(fileno=os.dup(connection.fileno()))
     return twin

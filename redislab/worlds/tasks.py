@@ -1,9 +1,8 @@
-"""How to end tasks for sure.
+"""Cancel asyncio tasks reliably.
 
-A task may miss that it was canceled: `asyncio.wait_for` of Python 3.11 returns a result that came
-at the same moment, and lets the cancellation go. redis-py waits so for each of its writes, so now
-and then a client's loop went on as if nothing had been said, and whoever waited for its end waited
-for good.
+A task can miss a cancellation: in Python 3.11, `asyncio.wait_for` swallows it if the result arrives
+at the same moment. redis-py wraps each write in `wait_for`, so a client's loop can keep running
+after `cancel`, and code that waits for it would hang.
 """
 
 from __future__ import annotations
@@ -11,19 +10,19 @@ from __future__ import annotations
 import asyncio
 from typing import Any
 
-# After so long a task is told again.
+# The interval between repeated cancellations.
 AGAIN_SECONDS = 0.05
 
 
 async def end_task(task: asyncio.Task[Any]) -> None:
-    """Cancel a task until it is over; raises what it ended of, if that is anything else."""
+    """Cancel a task repeatedly until it ends; re-raise any other exception from it."""
     await _cancel({task})
     if not task.cancelled():
         task.result()
 
 
 async def end_tasks(tasks: set[asyncio.Task[Any]]) -> None:
-    """Cancel tasks until each is over, whatever they end of."""
+    """Cancel tasks repeatedly until all have ended, ignoring their exceptions."""
     await _cancel(tasks)
     await asyncio.gather(*tasks, return_exceptions=True)
 

@@ -1,14 +1,14 @@
-"""Ends what a lab has started when the lab's own process can no longer do it.
+"""A watchdog process that cleans up after a lab whose own process has died.
 
-A program of its own, which `redis.py` starts: it reads lines from its standard input, and when that
-ends, or its parent is gone, it kills the processes and removes the directories it was told of. So a
-kernel that is killed with SIGKILL leaves no redis-server and no temporary directory behind. The
-pipe alone would not do: a child that the kernel has forked may hold its other end open. Windows has
-no such children, and lets nobody wait for a pipe; there the pipe is all.
+`workspace.py` starts this program. It reads commands from stdin, and on EOF or when its parent
+exits, it kills the registered processes and removes the registered directories. So a notebook
+kernel that gets SIGKILL leaves no redis-server or temporary directory behind. EOF alone is not
+enough, because a forked child of the kernel may hold the pipe open. Windows has no fork and cannot
+select on a pipe, so it relies on EOF only.
 
-    + 1234        a process to kill
-    - 1234        it is gone
-    d /tmp/x      a directory to remove
+    + 1234        register a process to kill
+    - 1234        unregister a process that has exited
+    d /tmp/x      register a directory to remove
 """
 
 from __future__ import annotations
@@ -22,18 +22,18 @@ import sys
 
 LOOK_SECONDS = 0.5
 _CAN_FORK = hasattr(os, "fork")
-# On Windows every signal ends a process at once, and this is one that it knows.
+# Windows has no SIGKILL, but SIGTERM terminates a process immediately there.
 _KILL = getattr(signal, "SIGKILL", signal.SIGTERM)
 
 
 def main() -> None:
-    """Read until the end, then clean up."""
+    """Read commands until EOF or the parent's exit, then clean up."""
     parent = int(sys.argv[1])
     pids: dict[int, None] = {}
     directories: dict[str, None] = {}
     pending = b""
     while True:
-        # What was written is read first: the parent may be gone before this has begun.
+        # Drain the pipe first, because the parent may have exited before this process started.
         if _CAN_FORK and not select.select([0], [], [], LOOK_SECONDS)[0]:
             if os.getppid() != parent:
                 break

@@ -1,7 +1,7 @@
-"""A real world's temporary directory, and the watchdog that takes it away if we cannot.
+"""A real world's temporary directory, and the watchdog that removes it if this process dies.
 
-Both are made when they are first needed, for the configuration file of the first node. The
-directory's name is known before, since a node's `dir` is.
+Both are created lazily, for the first node's configuration file. The path is chosen earlier,
+because a node's `dir` depends on it.
 """
 
 from __future__ import annotations
@@ -19,17 +19,17 @@ from threading import Lock
 from redislab.worlds import watchdog
 
 END_SECONDS_MAX = 5.0
-# On Windows: without a window, and out of reach of the Ctrl-C that is meant for us.
+# On Windows: no console window, and a new process group that does not receive the parent's Ctrl-C.
 _OUT_OF_THE_WAY: int = getattr(subprocess, "CREATE_NO_WINDOW", 0) | getattr(
     subprocess, "CREATE_NEW_PROCESS_GROUP", 0
 )
 
 
 class Workspace:
-    """A directory for one world's nodes; each has its own in it, by its name.
+    """A temporary directory with one subdirectory per node.
 
     Attributes:
-        path: where it is, or will be.
+        path: Its path, which may not exist yet.
     """
 
     def __init__(self) -> None:
@@ -39,7 +39,7 @@ class Workspace:
         self._is_closed = False
 
     def make(self, name: str) -> Path:
-        """The directory of a node, made if it is not there."""
+        """Return a node's directory, creating it if needed."""
         with self._lock:
             if self._is_closed:
                 raise RuntimeError("the lab is closed")
@@ -51,15 +51,15 @@ class Workspace:
         return directory
 
     def began(self, process: int) -> None:
-        """A process runs that must not outlive us."""
+        """Register a process that the watchdog must kill if this process dies."""
         self._tell(f"+ {process}")
 
     def ended(self, process: int) -> None:
-        """It is gone."""
+        """Unregister a process that has exited."""
         self._tell(f"- {process}")
 
     def close(self) -> None:
-        """Take everything away. May be called again."""
+        """Remove the directory and stop the watchdog. Idempotent."""
         with self._lock:
             self._is_closed = True
             dog, self._watchdog = self._watchdog, None

@@ -1,4 +1,4 @@
-"""Deployments that the tests share, and a resolver that never asks outside this machine."""
+"""Shared Redis deployments for the tests, and a resolver that never leaves this machine."""
 
 import re
 import shutil
@@ -26,7 +26,7 @@ HOSTS = {
 
 @pytest.fixture(autouse=True)
 def lookups(monkeypatch):
-    """The names that were looked up. Only those in `HOSTS` exist."""
+    """Patch the resolver to know only `HOSTS`, and return the list of names looked up."""
     names, real = [], socket.getaddrinfo
 
     def resolve(host, port, *args, **options):
@@ -92,7 +92,7 @@ def replicated(start_shared):
 
 @pytest.fixture(scope="package")
 def watched(start_shared, replicated):
-    """The same behind two Sentinels that announce host names and watch a second master."""
+    """The `replicated` pair with two Sentinels that announce host names and a second master."""
     second = start_shared()
     lines = ["sentinel resolve-hostnames yes", "sentinel announce-hostnames yes"]
     lines += ["sentinel announce-ip localhost", f"sentinel sentinel-pass {SENTINEL_PASSWORD}"]
@@ -114,7 +114,7 @@ def watched(start_shared, replicated):
 
 @pytest.fixture(scope="package")
 def cluster(start_shared):
-    """Two masters."""
+    """A cluster of two masters."""
     nodes = [start_shared("cluster-enabled yes", "cluster-node-timeout 4000") for _ in range(2)]
     for place, node in enumerate(nodes):
         node.send("CLUSTER", "SET-CONFIG-EPOCH", place + 1)
@@ -145,7 +145,7 @@ def configure():
 
 @pytest.fixture
 def add_user():
-    """Give shared servers the user "eye" with some rights, for one test."""
+    """Add the user "eye" with the given ACL rules to a shared server, for one test."""
     with ExitStack() as stack:
 
         def add(server, *rights):

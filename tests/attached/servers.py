@@ -58,7 +58,7 @@ class Server:
         return url(self.port)
 
     def calls(self):
-        """How often each command has run or was rejected, by its name in INFO commandstats."""
+        """Return the executed plus rejected calls per command, from INFO commandstats."""
         return {
             name.removeprefix("cmdstat_"): row["calls"] + row.get("rejected_calls", 0)
             for name, row in self.admin.info("commandstats").items()
@@ -92,7 +92,7 @@ def until_online(master, count):
 
 
 class Forwarder:
-    """Passes connections on to a local port, and lets a function rewrite what clients send."""
+    """A TCP forwarder to a local port, which can rewrite what clients send."""
 
     def __init__(self, target, rewrite=bytes):
         self.target, self._rewrite = target, rewrite
@@ -103,7 +103,7 @@ class Forwarder:
         self._threads[0].start()
 
     def point_at(self, target):
-        """Lead to another port, and drop the open connections."""
+        """Forward to another port, and drop the open connections."""
         self.target = target
         for each in list(self._sockets):
             _shut(each)
@@ -146,7 +146,7 @@ def _shut(sock):
 
 
 def write_some(lab, count=12):
-    """Run a writer until it has that many results; returns it, stopped."""
+    """Run a writer until it has more than `count` results, and return it stopped."""
     writer = lab.writer(rate=300)
     until(lambda: len(writer.writes) > count, "the writer is stuck")
     writer.stop()
@@ -159,7 +159,7 @@ async def read_all(client, keys):
 
 
 def chain_of(error):
-    """Everything that an exception and its causes show, including suppressed ones."""
+    """Return all text of an exception and its causes, including suppressed ones."""
     if error is None:
         return ""
     own = f"{error} {error!r} {error.args}"

@@ -11,7 +11,7 @@ from redislab.attached.addresses import TLS_OPTIONS, AddressError, read_addresse
 from tests.attached.servers import chain_of, url
 
 MARK = "zq7"
-"""Stands between all special characters of a password, so that any piece of it is recognized."""
+"""Placed between a password's special characters, so that any leaked piece is detected."""
 
 ODD = [*"/?#@:,;&=%+ []\\'\"\n\té", "://", "%40", "password=", "db=", ",ssl=True"]
 passwords = st.builds(

@@ -1,4 +1,4 @@
-"""Addresses are read as people write them, and no password comes out again."""
+"""Parsing of redis:// addresses, which must never leak the password."""
 
 import ssl
 from pathlib import Path

@@ -1,6 +1,6 @@
-"""Attached labs see what is there, write below their prefix, and harm nothing.
+"""Attached labs discover the deployment, write only under their prefix, and change nothing else.
 
-The servers are labs of these tests: real ones where there are some, else ours.
+The servers come from labs that these tests start: real Redis if installed, otherwise redislab.
 """
 
 import json
@@ -141,7 +141,7 @@ def test_strangers_are_not_taken_for_one_installation():
             attach(url(one.node), url(other.node))
         gone = other.node
         other.close()
-        with socket.socket() as held:  # so that nobody else listens there
+        with socket.socket() as held:  # so that nothing else listens there
             held.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
             held.bind((gone.host, gone.port))
             with pytest.raises(ConnectionError, match=f"{gone.port} does not answer"):
@@ -176,7 +176,7 @@ def test_a_sentinel_leads_to_everybody_and_a_failover_is_a_drill():
             count = len(writer.acknowledged)
             lab.wait_until(lambda _: len(writer.acknowledged) > count, timeout=60)
             writer.stop()
-            # Until Sentinel tells it, the old master takes writes beside the new one.
+            # Until Sentinel reconfigures it, the old master accepts writes alongside the new one.
             assert "unexplained" not in {each.reason for each in writer.lost()}
             assert lab.view().recording.frames[-1].state["writes"]["acknowledged"] > count
             assert "s3cret" not in str(lab.events) + repr(lab)
@@ -288,6 +288,6 @@ def test_tls_and_a_user(tmp_path):
 
 
 def test_a_view_rests_where_nothing_happens():
-    # A picture of 100 nodes takes a good part of a second: then there are two a minute at most.
+    # Sampling 100 nodes takes a good part of a second, so it happens at most twice a minute.
     assert 0.2 / rest_after(0.2, quiet_s=60) < 0.005
     assert rest_after(0.2, quiet_s=1) == pytest.approx(2)

@@ -28,7 +28,7 @@ def test_a_failover_and_a_restart_behind_tunnels(start, forward):
         run_id = master.admin.info()["run_id"]
         until(lambda: run_id in str(sentinel.admin.sentinel_slaves("a")), "no new run ID")
         until(lambda: writer.acknowledged[-1].node == "redis-2", "the writer does not follow")
-        lab.run_for(1.1)  # one more look
+        lab.run_for(1.1)  # one more poll
         lab.wait_until(lambda now: now.settled, timeout=30)
         assert [each.port for each in lab.nodes.values()] == tunnels
         assert [each.node for each in lab.reigns()] == ["redis-1", "redis-2"]

@@ -1,4 +1,4 @@
-"""An attached lab offers a fixed list of calls, and without drills none of them does harm."""
+"""An attached lab exposes a fixed list of calls, and without drills none of them is disruptive."""
 
 import inspect
 import re
@@ -22,7 +22,7 @@ pytestmark = [pytest.mark.redis, pytest.mark.xdist_group("attached")]
 PAGE = Path(__file__).parents[2] / "book" / "your-own-servers.md"
 BRIEF = {"duration_s": 0.02}
 
-# What the lab may send without drills. SET is checked key by key.
+# The commands that the lab may send without drills. SET is checked key by key.
 HARMLESS = {
     *("auth", "ping", "info", "get", "mget", "set", "command", "client|setinfo"),
     *("cluster|nodes", "cluster|info", "cluster|slots", "cluster|myid"),
@@ -52,7 +52,7 @@ async def nothing():
 
 
 def harmless_calls(lab):
-    """A use of each method that needs arguments, or whose result has to be used."""
+    """Return a safe call for each method that needs arguments or whose result must be used."""
     key = f"{lab.keys_prefix}x"
 
     async def read(client):
@@ -152,7 +152,7 @@ def test_no_offered_call_does_harm_without_drills(deployment, add_user):
     for server, old in zip(masters, keys, strict=True):
         new = set(server.admin.keys()) - old
         assert all(key.startswith(lab.keys_prefix) and server.admin.ttl(key) > 0 for key in new)
-    # The test's own KEYS and TTL, and what replication and Sentinels send in the background.
+    # The test's own KEYS and TTL, and the background commands of replication and Sentinels.
     others = {"keys", "ttl", "replconf", "publish", "select"}
     for server, old in zip(deployment.servers, before, strict=True):
         sent = {name for name, count in server.calls().items() if count > old.get(name, 0)}
@@ -215,7 +215,7 @@ def test_the_redis_magic_logs_in(single):
 
 
 def listed_rights():
-    """The page's table, as {(what for, on which nodes): rights}."""
+    """Return the page's ACL table as {(purpose, kind of node): rules}."""
     rows = re.findall(
         r"^\| (watch|write|drills) \| (.+?) \| `(.+)` \|$", PAGE.read_text(), re.MULTILINE
     )
@@ -254,7 +254,7 @@ def test_the_rights_on_the_page_are_enough(deployment, add_user):
         lab.pause_writes(0.001)
         lab.resume_writes()
         if deployment.kind in {"watched", "cluster"}:
-            # Only the right is checked: a failover would change the shared servers.
+            # Only check the permission, because a failover would change the shared servers.
             asked = (
                 ["SENTINEL", "FAILOVER", "a"]
                 if deployment.kind == "watched"

@@ -1,4 +1,4 @@
-"""An address changes hands after `attach`: strangers get no write, and rightful successors do."""
+"""If another server takes over an address after `attach`, only a valid successor gets writes."""
 
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
@@ -24,12 +24,12 @@ REFUSALS = (redis.ConnectionError, redis.exceptions.RedisClusterException, Looku
 
 @pytest.fixture
 def no_watcher(monkeypatch):
-    """Leave it to the connections to notice."""
+    """Disable polling, so that only the connections can detect a change."""
     monkeypatch.setattr(watcher, "LOOK_SECONDS", 3600)
 
 
 def ways_to_write(lab, name):
-    """Each opens a new connection to the node, and writes a key that it serves."""
+    """Return functions that each open a new connection to the node and write a key."""
     key = lab._key_at(name, "x")
 
     async def write(*node, **options):
@@ -67,7 +67,7 @@ def test_every_new_connection_verifies_a_given_address(deployment, start, forwar
             assert master.calls()["set"] > before, way
         tunnel.point_at(stranger.port)
         for way, write in ways.items():
-            node.problem = ""  # each way has to notice by itself
+            node.problem = ""  # each function must detect it independently
             with suppress(*REFUSALS):
                 write()
             assert "unrelated server" in node.problem, way
@@ -82,7 +82,8 @@ def test_a_running_writer_and_an_earlier_client_verify_an_announced_address(
     mapped = forward(master.port)
     replica = start(f"replicaof 127.0.0.1 {mapped.port}")
     until_linked(replica)
-    replica.admin.config_set("masterauth", "wrong")  # or it would adopt the stranger
+    # Otherwise it would replicate the unrelated server
+    replica.admin.config_set("masterauth", "wrong")
     with attach(replica.url) as lab:
         client, writer = lab.client(**ONCE), lab.writer(rate=300)
         assert client.set("a", 1)

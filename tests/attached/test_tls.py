@@ -1,4 +1,4 @@
-"""Every kind of connection verifies a server in the same way."""
+"""Every kind of connection verifies a server's TLS certificate in the same way."""
 
 import os
 import shutil
@@ -49,7 +49,7 @@ def files(tmp_path_factory):
 
 @pytest.fixture
 def secured(start, files):
-    """A server that wants a client certificate, and the options that attach to it."""
+    """A server that requires a client certificate, with its URL and the `attach` options."""
     port = free_port()
     server = start(
         f"tls-port {port}",
@@ -71,14 +71,14 @@ def present(server, pair):
 
 
 def outcomes(lab):
-    """What each kind of connection says when it is opened anew."""
+    """Open each kind of connection again, and return its result or error as text."""
 
     async def ping():
         async with lab.async_client() as client:
             return await client.ping()
 
     def load():
-        """The generator alone: `measure` would stop at its own check of the server."""
+        """Run the generator directly, since `measure` would fail at its own server check."""
         world = lab._world
         where = world.connector.load_settings(world.access, world.members.nodes[0])
         return benchmark.run(benchmark.settings_for(["PING"], clients=1, duration_s=0.02, **where))

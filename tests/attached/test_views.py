@@ -1,4 +1,4 @@
-"""A node that the lab does not ask is not drawn as one that is down."""
+"""A node that the lab does not poll is not drawn as down."""
 
 import shutil
 

@@ -1,4 +1,4 @@
-"""One real server for all tests of the benchmark."""
+"""One real Redis server, shared by all benchmark tests."""
 
 from __future__ import annotations
 

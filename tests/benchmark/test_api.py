@@ -1,4 +1,4 @@
-"""The Python interface: results, windows, stopping, the open loop, and no process left over."""
+"""The benchmark's Python API: results, windows, stopping, the open loop and process cleanup."""
 
 from __future__ import annotations
 
@@ -128,7 +128,7 @@ def test_open_loop_makes_as_many_requests_as_fall_due(port: int) -> None:
 
 
 class _HangingUp(asyncio.Protocol):
-    """Hangs up on whatever is asked, as a proxy does on what it does not take."""
+    """Closes the connection on any request, as a proxy does on an unsupported command."""
 
     def connection_made(self, transport: Any) -> None:
         self.transport = transport
@@ -154,7 +154,7 @@ def test_the_end_of_a_connection_is_no_reply() -> None:
 
 
 class _Stalling(asyncio.Protocol):
-    """Answers at once, but for one second in which it answers nothing."""
+    """Replies immediately, except during a one-second stall."""
 
     stalled = False
 
@@ -186,6 +186,6 @@ def test_only_the_open_loop_sees_the_whole_stall(port: int) -> None:
         return closed, opened
 
     closed, opened = asyncio.run(both())
-    # The closed loop waited for one reply; the open one knows that half of its requests waited.
+    # In the closed loop only one request waited; in the open loop, half of them did.
     assert closed.p99_ms < 500 < opened.p99_ms
     assert 40 < 100 * opened.histogram.count_below(50_000) / opened.histogram.total < 60

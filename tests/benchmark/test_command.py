@@ -1,4 +1,4 @@
-"""`redislab benchmark` beside redis-benchmark: the same lines, but for the figures in them."""
+"""`redislab benchmark` prints the same lines as redis-benchmark, apart from the numbers."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def _real(*words: str) -> str:
     if program is None:
         pytest.skip("redis-benchmark is not installed (Debian package redis-tools)")
     done = subprocess.run([program, *words], check=True, capture_output=True)
-    # What a carriage return takes back is not part of the report.
+    # Text overwritten by a carriage return is not part of the report.
     return "\n".join(line.rsplit("\r", 1)[-1] for line in done.stdout.decode().split("\n"))
 
 
@@ -38,7 +38,7 @@ def _get(port: int, key: str) -> str:
 
 
 def _shape(report: str) -> list[str]:
-    """Lines with # for each figure, runs of equal lines made one, widths of columns kept."""
+    """Return the report's lines with numbers replaced by # and repeated lines collapsed."""
     lines: list[str] = []
     for line in report.split("\n"):
         shape = re.sub(r" +#", " #", NUMBER.sub("#", line))

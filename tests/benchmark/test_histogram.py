@@ -1,4 +1,4 @@
-"""The histogram against sorted data: nothing may be further off than its digits promise."""
+"""The histogram matches exact statistics within its configured precision."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The options of `redislab benchmark` as people type them."""
+"""Parsing of the `redislab benchmark` command-line options."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""What the tests of several clients share: ioredis, which npm installs once, at a fixed version."""
+"""Shared fixtures for client tests: ioredis, installed once by npm at a pinned version."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ import pytest
 from book.tools.node import install
 from tests.tidy.tree import ROOT
 
-# The program of lesson 3.4; the file beside it names the version of ioredis.
+# The program of lesson 3.4; the package file next to it pins the ioredis version.
 PROGRAM = ROOT / "notebooks" / "03-sentinel" / "ioredis" / "writer.cjs"
 
 
 @pytest.fixture(scope="session")
 def ioredis() -> Path:
-    """The folder of npm's ioredis, fetched once; without node this is skipped, but not in CI."""
+    """The ioredis directory, installed once. Without node, skip the test, or fail in CI."""
     if os.environ.get("CI") and shutil.which("npm") is None:
         pytest.fail("node and npm are needed for the tests of ioredis")
     if problem := install(PROGRAM.parent):

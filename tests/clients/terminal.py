@@ -1,4 +1,4 @@
-"""redis-cli in a terminal of its own, as a person sees it."""
+"""Run redis-cli in a pseudo-terminal and capture its screen output."""
 
 from __future__ import annotations
 
@@ -34,11 +34,11 @@ def program() -> str:
 
 
 class Terminal:
-    """A program that runs in a terminal until the block ends.
+    """A context manager that runs redis-cli in a pseudo-terminal.
 
     Args:
-        server: the server it is to talk to.
-        options: what stands on its command line after the port.
+        server: The server to connect to.
+        options: The command-line arguments after the port.
     """
 
     def __init__(self, server: Address, *options: str) -> None:
@@ -46,7 +46,7 @@ class Terminal:
         self._port = server.port
         self.pid, self._fd = pty.fork()
         if self.pid == 0:
-            # Before it begins: it asks a terminal without a size where its cursor is.
+            # Set the size first; otherwise redis-cli queries the terminal for the cursor position.
             size = struct.pack("HHHH", ROWS, COLUMNS, 0, 0)
             fcntl.ioctl(0, termios.TIOCSWINSZ, size)
             os.environ.update(TERM="xterm", HOME="/nonexistent", LC_ALL="C")
@@ -65,14 +65,14 @@ class Terminal:
         os.close(self._fd)
 
     def press(self, keys: bytes) -> None:
-        """Press keys."""
+        """Send keystrokes."""
         os.write(self._fd, keys)
 
     def wait_for(self, pattern: bytes) -> None:
-        """Wait until something was shown, after what was waited for before.
+        """Wait until the output after the previous match matches a pattern.
 
         Args:
-            pattern: a regular expression.
+            pattern: A regular expression.
         """
         deadline = time.monotonic() + PATIENCE_S
         while True:
@@ -85,7 +85,7 @@ class Terminal:
             self._read(0.1)
 
     def wait_for_end(self) -> None:
-        """Wait until the program has ended by itself."""
+        """Wait until the program exits."""
         deadline = time.monotonic() + PATIENCE_S
         while time.monotonic() < deadline:
             self._read(0.02)
@@ -98,13 +98,13 @@ class Terminal:
     def enter(self, line: bytes) -> None:
         """Type a line, and wait for the next prompt."""
         self.press(line + ENTER)
-        # The prompt is drawn again with every key; the one after the reply is drawn once.
+        # The prompt is redrawn on every key, but only once after the reply.
         self.wait_for(re.escape(line) + rb"\r\x1b\[\d+C\r\n")
         self.wait_for(rb"(?:^|\n)[^\r\n]*> $")
 
     @property
     def shown(self) -> bytes:
-        """All that was shown, with a word in the place of the port."""
+        """All output so far, with the port replaced by "<port>"."""
         return self._shown.replace(b"%d" % self._port, b"<port>")
 
     def _read(self, wait_s: float) -> bool:

@@ -1,4 +1,4 @@
-"""The subcommands of the real `redis-cli --cluster`, on a cluster of ours."""
+"""The subcommands of the real `redis-cli --cluster`, run against a redislab cluster."""
 
 import re
 import subprocess
@@ -117,7 +117,7 @@ def test_reshard_and_rebalance(lab):
 
 
 def test_a_move_that_was_broken_off_is_fixed(lab):
-    slot = 12182  # of foo
+    slot = 12182  # the slot of "foo"
     client = lab.client()
     client.set("foo", "bar")
     owner = lab.owner(slot)

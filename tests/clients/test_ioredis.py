@@ -1,4 +1,4 @@
-"""ioredis, the client that most JavaScript programs use, unchanged, against our server."""
+"""Unmodified ioredis, the most common JavaScript client, against the redislab server."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ import pytest
 
 from tests.servers import our_server
 
-# Whoever fetches ioredis does it for all.
+# One xdist group, so that ioredis is installed only once.
 pytestmark = [pytest.mark.node, pytest.mark.timeout(180), pytest.mark.xdist_group("ioredis")]
 
 

@@ -6,7 +6,7 @@ from redislab.labs.cluster import ClusterLab
 from redislab.labs.outside import OutsideWriter
 from tests.clients.conftest import PROGRAM
 
-# Whoever fetches ioredis does it for all.
+# One xdist group, so that ioredis is installed only once.
 pytestmark = [pytest.mark.node, pytest.mark.timeout(180), pytest.mark.xdist_group("ioredis")]
 
 

@@ -1,6 +1,6 @@
-"""Who needs which right, and how a password is changed while everybody works.
+"""The ACL permissions that replicas and Sentinels need, and password rotation without downtime.
 
-The rights are those that Redis's documentation names. Real Redis, asked the same, said the same.
+The permissions are those listed in the Redis documentation. Real Redis gave the same results.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ SENTINEL = (
     "allchannels +multi +slaveof +ping +exec +subscribe +config|rewrite +role +publish +info"
     " +client|setname +client|kill +script|kill"
 )
-# What becomes of a lab whose Sentinels lack a right: it never gets to know itself, it does until
-# there is to be a failover, or nobody minds.
+# The outcome when Sentinels lack a permission: the lab never settles, it works until a failover is
+# needed, or nothing breaks.
 NEVER, LATE, WELL = "never", "late", "well"
 WITHOUT = {
     "allchannels": NEVER,
@@ -34,12 +34,12 @@ WITHOUT = {
     "+client|kill": LATE,
     "+script|kill": WELL,
 }
-# A busy machine lets a node wait; in simulated time none is busy.
+# Generous, because nodes can be slow on a busy machine (but not in simulated time).
 PATIENCE_SECONDS = 60
 
 
 def guarded(world, rules=SENTINEL, **options):
-    """A lab whose replicas and Sentinels come as users with rights of their own."""
+    """Return a lab whose replicas and Sentinels authenticate as restricted ACL users."""
     return SentinelLab(
         world=world,
         seed=7,
@@ -59,7 +59,7 @@ def guarded(world, rules=SENTINEL, **options):
 
 
 def refused(lab):
-    """What the servers that run have turned down, besides passwords."""
+    """Return the commands and channels that running servers have denied, per their ACL LOG."""
     running = [node.name for node in lab.snapshot().nodes if node.up]
     logs = [lab.client(name, decode_responses=True).acl_log() for name in running]
     return {each["object"] for log in logs for each in log if each["reason"] != "auth"}
@@ -71,7 +71,7 @@ def test_the_documented_rights_are_enough_and_one_fewer_shows_in_the_failover(wo
         lab.kill("redis-1")
         lab.wait_until(lambda now: now.master.up, timeout=PATIENCE_SECONDS)
         assert refused(lab) == set()
-        # Before any other failover may begin, twice the failover-timeout has to pass.
+        # Twice the failover-timeout must pass before another failover can begin.
         heir = lab.master
         for node in lab.replicas:
             if lab.place.state(node.name) == "running":
@@ -87,7 +87,7 @@ def test_the_documented_rights_are_enough_and_one_fewer_shows_in_the_failover(wo
 
 
 def forced(lab):
-    """Whether a Sentinel has begun a failover at our command."""
+    """Request a failover, and return whether a Sentinel started it."""
     try:
         lab.failover()
     except redis.ResponseError:
@@ -118,7 +118,7 @@ def test_with_two_passwords_at_a_time_nobody_is_turned_away(world):
                 lab.cli(command, node, password=password)
 
         def break_all(password):
-            """Break every connection to a server; how often somebody was turned away then."""
+            """Kill all connections to the servers, and return the number of ACL denials so far."""
             for kind in ("replica", "normal", "pubsub"):
                 on_every_server(f"CLIENT KILL TYPE {kind}", password)
             lab.run_for(1.5)

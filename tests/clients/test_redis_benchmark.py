@@ -1,4 +1,4 @@
-"""redis-benchmark, unchanged, against our server."""
+"""Unmodified redis-benchmark against the redislab server."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""redis-cli, unchanged: in a terminal and in pipes, with our server as with the real one."""
+"""Unmodified redis-cli gives the same output with redislab and Redis, in a terminal or a pipe."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ def emptied(servers: tuple[Address, Address]) -> None:
 def compare_shown(
     servers: tuple[Address, Address], talk: Callable[[Terminal], None], *options: str
 ) -> bytes:
-    """What a talk in a terminal shows, which must be the same with both servers."""
+    """Run a terminal session against both servers, assert equal output, and return it."""
     seen = []
     for server in servers:
         with Terminal(server, *options) as terminal:
@@ -59,13 +59,13 @@ def compare_printed(
     given: bytes = b"",
     same: Callable[[str], object] = str,
 ) -> str:
-    """What redis-cli prints in a pipe, which must be the same with both servers.
+    """Run redis-cli in a pipe against both servers, assert equal output, and return it.
 
     Args:
-        servers: the two servers.
-        options: its command line.
-        given: what it reads.
-        same: makes of the text what is to be the same.
+        servers: The real server and the redislab server.
+        options: The command-line arguments.
+        given: The standard input.
+        same: Reduces the output to the part that must match.
     """
     real, ours = (run(server, *options, given=given) for server in servers)
     assert same(ours) == same(real)
@@ -125,7 +125,7 @@ def test_hints_of_subcommands(servers: tuple[Address, Address]) -> None:
         for name in names:
             terminal.press(name)
             terminal.wait_for(re.escape(name) + rb"\x1b\[0;90;49m")
-            terminal.press(b"\x15")  # takes the line away
+            terminal.press(b"\x15")  # Ctrl-U clears the line
             terminal.wait_for(rb"> \r\x1b\[\d+C")
 
     compare_shown(servers, talk)
@@ -267,7 +267,7 @@ def sorted_lines(text: str) -> list[str]:
 
 
 def without_progress(text: str) -> list[str]:
-    """The report of --bigkeys, not the order in which keys were found."""
+    """Return the sorted --bigkeys report without progress lines, which depend on scan order."""
     return sorted(line for line in text.splitlines() if not line.startswith("["))
 
 
@@ -286,13 +286,13 @@ def test_biggest_keys(servers: tuple[Address, Address]) -> None:
 
 def test_biggest_keys_by_memory(servers: tuple[Address, Address]) -> None:
     fill(servers)
-    compare_printed(servers, "del", "stream")  # whose size is an estimate
+    compare_printed(servers, "del", "stream")  # its size is an estimate
     printed = compare_printed(servers, "--memkeys", same=without_progress)
     assert "Sampled 5 keys in the keyspace!" in printed
 
 
 def test_hot_keys(servers: tuple[Address, Address]) -> None:
-    compare_printed(servers, "--hotkeys")  # refused, for no LFU policy is set
+    compare_printed(servers, "--hotkeys")  # refused, because no LFU policy is set
     for server in servers:
         with Wire(server) as wire:
             wire.call(b"CONFIG", b"SET", b"maxmemory-policy", b"allkeys-lfu")
@@ -361,7 +361,7 @@ def test_repeated_commands_and_scripts(servers: tuple[Address, Address], tmp_pat
 
 
 def test_help_of_the_server(servers: tuple[Address, Address]) -> None:
-    # The summaries are in our own words, the forms of the commands are not.
+    # The summaries are worded differently, but the command syntax must match.
     def forms(text: str) -> list[str]:
         return [line for line in text.splitlines() if "summary:" not in line]
 
@@ -369,11 +369,11 @@ def test_help_of_the_server(servers: tuple[Address, Address]) -> None:
         compare_printed(servers, "help", name, same=forms)
 
 
-# -- for a moment ---------------------------------------------------------------------------------
+# -- continuous modes -------------------------------------------------------------------------
 
 
 def watched(servers: tuple[Address, Address], pattern: bytes, *options: str) -> list[str]:
-    """What each server's terminal shows until a pattern is seen, numbers replaced."""
+    """Return each server's terminal output up to a pattern, with numbers replaced by N."""
     seen = []
     for server in servers:
         with Terminal(server, *options) as terminal:

@@ -1,4 +1,4 @@
-"""redis-py, unchanged, against our server: blocking and asyncio, RESP2 and RESP3."""
+"""Unmodified redis-py against the redislab server: blocking and asyncio, RESP2 and RESP3."""
 
 from __future__ import annotations
 

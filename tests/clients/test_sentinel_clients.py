@@ -1,8 +1,8 @@
-"""Client libraries through a failover, passwords on: every acknowledged write is accounted for.
+"""Client libraries during a Sentinel failover with authentication: no write is unaccounted for.
 
-redis-py, blocking and with asyncio, and ioredis all write to the same lab, to ours, to real Redis
-and to some of each, while its master is killed. What the blocking client is told, is what a program
-of one's own is told: it is redis-py's as it comes, on the ports that everybody sees.
+redis-py (blocking and asyncio) and ioredis write to the same lab while its master is killed, with
+redislab nodes, real Redis and a mix. The blocking client is stock redis-py on the public ports, so
+it sees what an application would see.
 """
 
 from __future__ import annotations
@@ -26,11 +26,11 @@ from redislab.labs.outside import OutsideWriter, missing_program
 from redislab.labs.writer import explain
 from tests.clients.conftest import PROGRAM
 
-# A machine that is busy lets a node wait; with one second Sentinels take it for down.
+# Nodes can stall on a busy machine; with one second, Sentinels would mark them as down.
 TIMES = {"down_after_ms": 2000, "failover_timeout_ms": 6000}
 BOTH = {"password": "data", "sentinel_password": "watch"}
 PATIENCE_SECONDS = 90
-# What ioredis is told; it waits for a new master as long as that takes.
+# With these options, ioredis waits for a new master indefinitely.
 WORDS = {"password": "data", "sentinelPassword": "watch", "maxRetriesPerRequest": None}
 
 needs_redis = pytest.mark.skipif(
@@ -51,17 +51,17 @@ COMPANIES = [
 
 
 def finder(lab: SentinelLab, kind: Any = redis.sentinel.Sentinel, **options: Any) -> Any:
-    """What a program has: the addresses of the Sentinels, and the two passwords."""
+    """Return a redis-py Sentinel client with the Sentinels' addresses and both passwords."""
     return kind(
         [(each.host, each.port) for each in lab.sentinels],
-        # Who is alive may take a while on a busy machine; who was killed refuses at once.
+        # A live node may be slow on a busy machine, while a killed one refuses immediately.
         sentinel_kwargs={"password": "watch", "socket_timeout": 10.0},
         **{"password": "data", "socket_timeout": 10.0, **options},
     )
 
 
 class BlockingWriter:
-    """Writes numbered keys in a thread, with redis-py's blocking client as it comes."""
+    """Writes numbered keys in a thread, with redis-py's stock blocking client."""
 
     def __init__(self, lab: SentinelLab) -> None:
         self.writes: list[Write] = []
@@ -97,7 +97,7 @@ class BlockingWriter:
 
 
 def wait_for(writer: Any, node: str, lab: SentinelLab) -> None:
-    """Wait until a server has acknowledged what a client writes, and go on for a moment."""
+    """Wait until `node` acknowledges one of the writer's writes, then run a little longer."""
     deadline = lab.now + PATIENCE_SECONDS
     while not any(write.node == node for write in list(writer.writes)):
         assert lab.now < deadline, f"no write comes to {node}"
@@ -106,11 +106,11 @@ def wait_for(writer: Any, node: str, lab: SentinelLab) -> None:
 
 
 def has_ended_during(writer: OutsideWriter, write: Write) -> bool:
-    """Whether a write failed because ioredis ended, which the announcement of a master may do.
+    """Return whether a write failed because a master switch made ioredis emit "end".
 
-    It does where `failoverDetector` breaks off a search for the master that is under way, as lesson
-    3.4 tells. What waits then fails, and so does what is asked of it until it connects again. Its
-    program may tell of the write first, and of the end a moment later.
+    This happens when `failoverDetector` aborts a master lookup in progress (see lesson 3.4).
+    Pending commands then fail, as do new ones until it reconnects. The script may report the write
+    just before the "end" event.
     """
     kinds = {event.kind for event in writer.events if event.time <= write.ended + 0.1}
     return write.error == "Connection is closed." and "end" in kinds
@@ -148,7 +148,7 @@ def test_every_client_follows_and_every_write_is_accounted_for(where, ioredis):
         told = [write.error for write in writers["blocking"].writes if write.error]
         assert any("ConnectionError" in error for error in told)
         assert all(write.ended > killed_at for write in writers["blocking"].writes if write.error)
-        # ioredis keeps what it could not send, and its program sees a write that takes long.
+        # ioredis queues what it could not send, so the application only sees a slow write.
         assert writers["ioredis"].failed == []
         for name in ("ioredis", "alert"):
             longest = max(writers[name].writes[:-1], key=lambda write: write.ended - write.sent)
@@ -161,7 +161,7 @@ def test_every_client_follows_and_every_write_is_accounted_for(where, ioredis):
 @pytest.mark.node
 @pytest.mark.xdist_group("ioredis")
 def test_only_who_is_told_leaves_a_master_that_hangs(ioredis):
-    """ioredis waits for a reply without end, unless it listens to the Sentinels."""
+    """ioredis waits for a reply forever, unless it subscribes to the Sentinels."""
     with SentinelLab(world="live", seed=7, **TIMES, **BOTH) as lab:
         plain = OutsideWriter(lab, PROGRAM, WORDS, name="plain")
         alert = OutsideWriter(lab, PROGRAM, WORDS | {"failoverDetector": True}, name="alert")
@@ -194,7 +194,7 @@ def test_a_program_that_lacks_something_says_what(tmp_path: Path) -> None:
                 OutsideWriter(lab, script)
 
 
-# -- what redis-py does, as the book tells it ------------------------------------------------------
+# -- redis-py behavior that the book describes ------------------------------------------------
 
 
 def test_who_comes_from_a_sentinel_does_not_repeat() -> None:
@@ -206,10 +206,10 @@ def test_who_comes_from_a_sentinel_does_not_repeat() -> None:
 
 
 class Caller:
-    """Two writes in a thread, the first of which is under way when the master dies.
+    """Performs two writes in a thread; the first is in flight when the master dies.
 
     Attributes:
-        calls: what each returned or raised, and when that was.
+        calls: The result or exception of each write, with its time.
     """
 
     def __init__(self, lab: SentinelLab) -> None:
@@ -240,7 +240,7 @@ class Caller:
 
 
 class AsyncCaller(Caller):
-    """The same with asyncio."""
+    """A `Caller` that uses the asyncio client."""
 
     def run(self) -> None:
         asyncio.run(self.call())
@@ -265,7 +265,7 @@ class AsyncCaller(Caller):
 @pytest.mark.redis
 @needs_redis
 def test_a_command_is_repeated_at_the_address_where_it_began():
-    """Its repetitions knock at the dead server's door; the next command asks the Sentinels."""
+    """Retries go to the dead server, and only the next command asks the Sentinels."""
     with SentinelLab(world="redis", seed=7, **TIMES, **BOTH) as lab:
         callers = [Caller(lab), AsyncCaller(lab)]
         assert all(each.is_connected.wait(10) for each in callers)

@@ -1,4 +1,4 @@
-"""Whose a connection is, as the system tells."""
+"""Finding the process that owns a local TCP connection."""
 
 import contextlib
 import os
@@ -19,7 +19,7 @@ DIAL = (
 
 @pytest.fixture(params=["system", "psutil"])
 def way(request, monkeypatch):
-    """Linux's own way to tell, and that of the other systems."""
+    """Run the test with Linux's netlink lookup and with the psutil fallback."""
     if request.param == "psutil":
         pytest.importorskip("psutil")
         monkeypatch.delattr(socket, "AF_NETLINK", raising=False)

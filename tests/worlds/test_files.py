@@ -1,4 +1,4 @@
-"""The real file system as a node's disk."""
+"""Tests of `FileSystem`, which uses the real file system as a node's disk."""
 
 import asyncio
 import errno

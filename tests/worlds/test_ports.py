@@ -1,4 +1,4 @@
-"""Ports drawn for servers are nobody else's, neither another process's nor the kernel's."""
+"""Allocated ports never collide with other processes' ports or the kernel's ephemeral range."""
 
 import contextlib
 import multiprocessing
@@ -29,9 +29,9 @@ sys.stdin.readline()
 
 @pytest.fixture
 def make_walk():
-    """Makes one over blocks within a block that nobody else has.
+    """A factory for a `PortAllocator` whose small blocks lie inside one reserved block.
 
-    Of one that had somebody a moment ago, a port may still belong to a connection that is over.
+    A block that was just released may still have connections closing, so such blocks are skipped.
     """
     with contextlib.ExitStack() as stack:
         block = stack.enter_context(ports.port_block())
@@ -48,7 +48,7 @@ def make_walk():
 
 
 def ports_of_connections():
-    """The range from which the kernel takes the ports of outgoing connections."""
+    """Return the kernel's port range for outgoing connections."""
     setting = Path("/proc/sys/net/ipv4/ip_local_port_range")
     if setting.exists():
         first, last = setting.read_text().split()

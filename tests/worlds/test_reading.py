@@ -1,4 +1,4 @@
-"""Who looks at the clock late reads first."""
+"""After a stall, the loop reads pending socket data before it fires timers."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from redislab.worlds.background import Background, OwnedLoop, Owner
 
 @pytest.mark.parametrize("owner", [None, Owner("redis-1")])
 def test_what_lies_in_the_socket_of_a_busy_program_is_no_timeout(owner: Owner | None) -> None:
-    """As the lab asks its nodes, and they ask each other."""
+    """This applies to a lab's queries to its nodes, and to queries between nodes."""
 
     async def ask() -> bytes:
         here, there = socket.socketpair()
@@ -42,7 +42,7 @@ def test_a_timer_that_is_cancelled_late_does_not_go_off() -> None:
 
     async def tell() -> None:
         timer = loop.call_later(0.01, called.append, "timer")
-        time.sleep(0.1)  # noqa: ASYNC251 - the loop is to stand still
+        time.sleep(0.1)  # noqa: ASYNC251 - stall the loop on purpose
         await asyncio.sleep(0)
         await asyncio.sleep(0)
         timer.cancel()

@@ -1,4 +1,4 @@
-"""What real programs leave, read off while they are at it: their logs and their files."""
+"""Reading the logs and data files of real programs while they are running."""
 
 import _strptime
 import calendar
@@ -23,7 +23,7 @@ def test_logs_are_read_in_any_locale(monkeypatch, month):
     monkeypatch.setattr(calendar, "month_abbr", GERMAN)
     monkeypatch.setattr(_strptime, "_getlang", lambda: ("de_DE", "UTF-8"))
     with pytest.raises(ValueError, match="Dec"):
-        datetime.strptime("Dec", "%b")  # noqa: DTZ007 - what goes by the locale
+        datetime.strptime("Dec", "%b")  # noqa: DTZ007 - checks that strptime uses the locale
     line = f"4711:M 23 {ENGLISH[month - 1]} 2026 09:00:00.125 * Ready to accept connections"
     assert written_at(line) == datetime(2026, month, 23, 9, 0, 0, 125_000).timestamp()  # noqa: DTZ001
 
@@ -43,7 +43,7 @@ def test_files_that_come_and_go_are_read_as_they_are_together(tmp_path, monkeypa
 
     def change(path):
         reads.append(path.name)
-        if path.name == "manifest":  # is read first, and then the node takes up another file
+        if path.name == "manifest":  # read first; then the node switches to another file
             (tmp_path / "sub" / "1.aof").unlink(missing_ok=True)
             (tmp_path / "sub" / "2.aof").write_text("new", encoding="utf-8")
         return read(path)

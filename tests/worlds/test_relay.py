@@ -1,4 +1,4 @@
-"""The relay between real sockets: TCP's promises kept, and what a cut or a delay makes of them."""
+"""The TCP relay preserves TCP's guarantees, and applies cuts and delays."""
 
 import asyncio
 import contextlib
@@ -17,12 +17,12 @@ LOCALHOST = "127.0.0.1"
 LOOPS = {
     "asyncio": asyncio.SelectorEventLoop,
     "ours": OwnedLoop,
-}  # ours is uvloop's, if it is there
+}  # "ours" uses uvloop if it is installed
 
 
 @pytest.fixture(params=LOOPS)
 def on_stage(request):
-    """Runs a play on a new stage, on each kind of loop that relays run on."""
+    """A function that runs a test coroutine with a new `RelayRig`, on each kind of loop."""
 
     def perform(play, timeout=20):
         async def run():
@@ -40,7 +40,7 @@ def on_stage(request):
 
 
 class Stage:
-    """A server, a relay before it, and what the relay was told."""
+    """A server behind a relay, which records the relay's callbacks."""
 
     def __init__(self):
         self.there = Way(Random(1))
@@ -89,7 +89,7 @@ async def silent(reader, seconds=0.1):
 
 
 def reset(writer):
-    """Break a connection as a kernel does that has lost it."""
+    """Abort a connection with RST."""
     sock = writer.get_extra_info("socket")
     sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
     writer.transport.abort()
@@ -245,12 +245,12 @@ def test_a_delay_that_ends_lets_the_rest_pass_at_once(on_stage):
 
     received, took = on_stage(play)
     assert received == b"slowfast"
-    assert took >= 0.2  # what was under way is, and what follows waits for it
+    assert took >= 0.2  # data in flight keeps its delay, and later data waits for it
 
 
 @pytest.mark.parametrize("is_cut", [True, False])
 def test_who_does_not_read_makes_the_writer_wait(on_stage, is_cut, monkeypatch):
-    """A cut or a reader that stands still holds no more than a bounded number of bytes."""
+    """The relay queues a bounded number of bytes behind a cut or a stalled reader."""
     monkeypatch.setattr(relays, "HELD_BYTES_MAX", 64 * 1024)
 
     async def play(stage):
@@ -343,7 +343,7 @@ def test_a_stopped_relay_has_no_port_and_no_connection(on_stage):
 def test_who_comes_at_the_moment_when_a_relay_is_stopped_is_hung_up_on(on_stage):
     async def play(stage):
         with socket.create_connection(stage.relay.address) as client:
-            await asyncio.sleep(0)  # uvloop has it now, and tells the relay in the next turn
+            await asyncio.sleep(0)  # uvloop has accepted it, and notifies the relay next
             stage.relay.stop()
             client.setblocking(False)
             with contextlib.suppress(ConnectionResetError):

@@ -1,4 +1,4 @@
-"""Clocks of hosts that run fast, slow, or were set."""
+"""Simulated host clocks that drift or jump."""
 
 from random import Random
 

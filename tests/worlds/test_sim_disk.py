@@ -1,4 +1,4 @@
-"""The simulated disk: what a power failure takes, and every way in which it fails."""
+"""The simulated disk: data loss on power failure, and injected faults."""
 
 import errno
 from random import Random
@@ -10,7 +10,7 @@ from redislab.worlds.sim.disk import SYNC_SECONDS, SimDisk
 
 
 class Machine:
-    """A disk on a simulated loop, and one program on it."""
+    """A simulated disk and loop, with one mount."""
 
     def __init__(self, seed=1):
         self.loop = SimLoop(seed=seed)
@@ -169,7 +169,7 @@ def test_a_rename_without_a_sync_of_the_directory_may_be_undone(machine, names_s
 
 
 def test_names_are_lost_from_the_last_one_back():
-    """As in a journal: what came first is never lost alone."""
+    """As in a journaling file system, an operation is never lost while a later one survives."""
     found = set()
     for seed in range(100):
         machine = Machine(seed)
@@ -326,7 +326,7 @@ def test_a_slow_sync_takes_that_long(machine):
 
 
 def test_what_a_failed_sync_was_to_write_is_lost_for_good(machine):
-    """Linux marks the pages clean all the same: a later success says nothing of them."""
+    """Linux marks the pages clean anyway, so a later successful sync does not cover them."""
     file = machine.write("/data/a", b"good ")
     machine.run(machine.mount.sync_directory("/data"))
     machine.run(file.sync())

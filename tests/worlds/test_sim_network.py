@@ -1,4 +1,4 @@
-"""TCP's promises and the faults, on the simulated network."""
+"""TCP's guarantees and network faults on the simulated network."""
 
 import asyncio
 import errno
@@ -38,7 +38,7 @@ async def asyncio_start(handler):
 
 def connect(loop, host="client"):
     ends = on(loop, host, asyncio_connect())
-    # A writer that the garbage collector finds after its loop is closed complains.
+    # A writer that is garbage collected after its loop has closed would emit a warning.
     KEPT.append(ends)
     return ends
 
@@ -77,7 +77,7 @@ def test_bytes_arrive_in_order_under_loss_and_jitter():
 
 
 def received_after(faults, size, seed=1):
-    """When a message of `size` bytes is all there, in seconds after it was sent."""
+    """Return the arrival time of each segment of a `size`-byte write, relative to the write."""
     loop = SimLoop(seed=seed, faults=faults)
     serve(loop, echo)
     reader, writer = connect(loop)
@@ -104,7 +104,7 @@ def test_a_link_of_limited_bandwidth_takes_its_time():
     assert received_after(quick, 200_000)[-1] == pytest.approx(0.001)
     arrivals = received_after(slow, 200_000)
     assert arrivals[-1] == pytest.approx(0.201)
-    # One after the other: the last byte of each piece leaves when the link has had time for all.
+    # Segments are serialized: each arrives after the link has transmitted it and all before it.
     assert arrivals == pytest.approx([0.066536, 0.132072, 0.197608, 0.201])
 
 
@@ -121,7 +121,7 @@ def test_bandwidth_is_that_of_the_link_and_shared_by_its_connections():
         return [await reader.readexactly(50_000) for reader, _ in ends]
 
     on(loop, "client", talk())
-    # 50 ms for each there, and the answer of the first comes back while the second goes.
+    # Each request takes 50 ms, and the first reply overlaps with the second request.
     assert loop.now - began == pytest.approx(0.15)
     loop.close()
 
@@ -134,7 +134,7 @@ def test_a_stall_holds_a_message_and_all_that_follow_it():
         stall_probability=0.5,
         stall_seconds_max=2.0,
     )
-    # A window, and twice a trip back and forth for room in it.
+    # One window, then two round trips to make room for the rest.
     assert max(received_after(calm, 600_000)) == pytest.approx(0.005)
     arrivals = received_after(stalling, 600_000)
     assert arrivals == sorted(arrivals)

@@ -1,4 +1,4 @@
-"""A simulated node that is busy: who waits, how long, and what becomes of it in faults."""
+"""The CPU cost model of simulated nodes: throughput, queueing and behavior under faults."""
 
 import pytest
 import redis

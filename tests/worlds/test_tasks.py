@@ -1,4 +1,4 @@
-"""Tasks that are told to end do end."""
+"""`cancel_task` and `cancel_tasks` end tasks even if they miss a cancellation."""
 
 import asyncio
 

@@ -1,7 +1,8 @@
-"""A small RESP server on plain asyncio, so that the worlds are tested on their own.
+"""A minimal RESP server on plain asyncio, for testing the worlds in isolation.
 
-Beside what a client needs it knows ASK SECONDS HOST PORT WORD ..., which asks another node and
-passes on its answer, and KEEP, which writes its data to disk, where its next run finds it.
+Besides the commands that a client needs, it has ASK SECONDS HOST PORT WORD ..., which forwards a
+command to another node and relays the reply, and KEEP, which saves its data to disk for the next
+run.
 """
 
 import asyncio

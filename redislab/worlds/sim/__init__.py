@@ -1,10 +1,10 @@
-"""The simulated world: virtual time, a simulated network, one seed.
+"""The simulated world: deterministic virtual time and a simulated network, from one seed.
 
-Read in this order: `hosts.py` (whose an event is), `loop.py` (the clock and the event loop),
-`network.py`, `faults.py` and `link.py` (how hosts meet), `dial.py`, `listeners.py`, `flow.py` and
-`transport.py` (TCP), `errors.py` (what sockets say), `work.py` (a node that is busy), `medium.py`
-and `disk.py` (what a power failure takes), `journal.py`, `client.py` (redis-py in here),
-`blocking.py` (redis-py's own waits), `world.py` and `clock.py` (what a user's code sees).
+Read in this order: `hosts.py` (which host owns an event), `loop.py` (the clock and the event loop),
+`network.py`, `faults.py` and `link.py` (the network), `dial.py`, `listeners.py`, `flow.py` and
+`transport.py` (TCP), `errors.py` (socket errors), `work.py` (CPU time), `medium.py` and `disk.py`
+(disks and power failures), `journal.py`, `client.py` (redis-py connections), `blocking.py`
+(redis-py's own waits), `world.py` and `clock.py` (the interface for user code).
 """
 
 from redislab.worlds.sim.faults import Faults

@@ -30,8 +30,8 @@ from redislab.worlds.sim.waits import user_code_can_run
 if TYPE_CHECKING:
     from redislab.worlds.sim.client import Driver
 
-# Virtual seconds between two checks whether a lock can ever be acquired. It is long enough for a
-# failover that is under way, and may lose the lock, to finish first.
+# Virtual seconds between checks of whether a lock can ever be acquired. This is long enough for a
+# failover in progress, which may lose the lock, to finish first.
 LOCK_CHECK_SECONDS = 300.0
 
 
@@ -104,7 +104,7 @@ def _on_virtual_time(driver: Driver, original: Any, /, *args: Any, **kwargs: Any
 
 
 class _WatchDelayError(Exception):
-    """Leaves redis-py's retry loop where it would call `time.sleep` in a coroutine."""
+    """Breaks out of redis-py's retry loop where it would call `time.sleep` in a coroutine."""
 
 
 async def _transaction_async(driver: Driver, original: Any, /, *args: Any, **kwargs: Any) -> Any:
@@ -133,7 +133,7 @@ def _get_message(
     ignore_subscribe_messages: bool = False,
     timeout: float | None = 0.0,
 ) -> Any:
-    """Without a subscription, redis-py waits for another thread to make one."""
+    """Wait in virtual time where redis-py would wait for another thread to subscribe."""
     if not pubsub.subscribed:
         began = driver.loop.now
         if not _wait_for_user(driver, lambda: pubsub.subscribed, timeout, "a subscription"):
@@ -144,7 +144,7 @@ def _get_message(
 
 
 def _get_connection(driver: Driver, original: Any, pool: Any, /, *args: Any, **kwargs: Any) -> Any:
-    """With every connection in use, redis-py waits for another thread to release one."""
+    """Wait in virtual time where redis-py would wait for a thread to release a connection."""
 
     def has_one() -> bool:
         return not pool.pool.empty()
@@ -157,7 +157,7 @@ def _get_connection(driver: Driver, original: Any, pool: Any, /, *args: Any, **k
 def _wait_for_user(
     driver: Driver, ready: Callable[[], bool], timeout: float | None, what: str
 ) -> bool:
-    """Wait for something that only the user's code can bring about; return whether it came."""
+    """Wait for a condition that only user code can make true; return whether it became true."""
     if timeout is not None:
         driver.sleep(timeout, ready)
         return ready()
@@ -174,14 +174,14 @@ def _wait_for_user(
 
 
 class _LockWait:
-    """One call of `acquire`, which checks now and then whether it can ever succeed."""
+    """The state of one `acquire` call, which periodically checks whether it can ever succeed."""
 
     def __init__(
         self, driver: Driver, lock: Any, args: tuple[Any, ...], kwargs: dict[str, Any]
     ) -> None:
         self._loop = driver.loop
         self._name = lock.name
-        self.task: asyncio.Task[Any] | None = None  # that waits; None for a blocking client
+        self.task: asyncio.Task[Any] | None = None  # the waiting task; None for a blocking client
         self._gives_up_at = self._loop.now + self._loop.patience_seconds
         self._check_at = self._loop.now + LOCK_CHECK_SECONDS
         # The asyncio lock has no `sleep` before `blocking` and `blocking_timeout`.
@@ -234,7 +234,7 @@ def _acquire(driver: Driver, original: Any, lock: Any, /, *args: Any, **kwargs: 
 async def _acquire_async(
     driver: Driver, original: Any, lock: Any, /, *args: Any, **kwargs: Any
 ) -> Any:
-    """The asyncio lock sleeps on its loop already, but needs the token and the check."""
+    """Acquire an asyncio lock with a deterministic token and deadlock detection."""
     wait, loop = _LockWait(driver, lock, args, kwargs), driver.loop
 
     async def sleep(seconds: float) -> None:

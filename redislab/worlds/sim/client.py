@@ -1,15 +1,15 @@
-"""Stock redis-py clients inside the simulation.
+"""Run stock redis-py clients inside the simulation.
 
-The asyncio client needs nothing: it runs on the simulated loop as it is. The blocking client is a
-stock `redis.Redis` whose connections have a socket that runs the simulation: `recv` lets virtual
-time pass until bytes come or the timeout is over, in virtual seconds. It works in a notebook's
-cell too, where the kernel's own loop is running (see `loop.py`).
+The asyncio client runs on the simulated loop unchanged. The blocking client is a stock
+`redis.Redis` whose connections use a socket that drives the simulation: `recv` advances virtual
+time until data arrives or the timeout expires. This also works in a notebook cell, where the
+kernel's own loop is running (see `loop.py`).
 
-Three habits of redis-py touch the wall clock or the machine, and are given another way here: it
-polls a file descriptor before it reuses a connection, it sleeps between its retries, and it draws
-the length of that sleep from the global random source. And it packs and parses with hiredis where
-that is installed; here it uses its own Python code, so that the messages of a run do not depend on
-what is installed. Waits above the connection, such as a lock's, are in `blocking.py`.
+Three redis-py behaviors depend on the wall clock or the machine, and are replaced here: polling a
+file descriptor before reusing a connection, sleeping between retries, and drawing the sleep time
+from the global random source. redis-py also uses hiredis if it is installed; here it uses its
+Python serializer and parser, so that a run's messages do not depend on what is installed. Waits
+above the connection level, such as for a lock, are in `blocking.py`.
 """
 
 from __future__ import annotations
@@ -39,16 +39,16 @@ from redislab.worlds.sim.loop import SimLoop
 
 T = TypeVar("T")
 
-# redis-py's own backoff.
+# redis-py's default backoff parameters.
 RETRY_SECONDS_BASE = 0.01
 RETRY_SECONDS_MAX = 1.0
-# What a look at a socket without waiting takes: a program that polls sees time pass, too.
+# The duration of a non-blocking socket poll, so that time advances for code that polls.
 POLL_SECONDS = 0.000_1
 RECEIVE_BYTES = 64 * 1024
 _NO_WAIT = -1.0
-# A wait of more virtual seconds than this may take long enough to show its progress.
+# Waits longer than this many virtual seconds may be slow enough to need a progress line.
 _LONG_WAIT_SECONDS = 60.0
-# And a timeout of more than a year stands for none.
+# A timeout longer than a year is treated as no timeout.
 _ENDLESS_SECONDS = 365 * 24 * 3600.0
 _OUTSIDE = (
     "an asyncio client of a simulation connects only within lab.run; a RedisCluster begins a"
@@ -57,12 +57,12 @@ _OUTSIDE = (
 
 
 class Driver:
-    """How blocking code on one host runs the simulation while it waits.
+    """Runs the simulation while blocking code on one host waits.
 
     Args:
-        loop: the simulation.
-        process: finds the host's process, which may be another one after a restart.
-        random: of the retries' jitter.
+        loop: The simulation's loop.
+        process: Returns the host's current process, which changes on a restart.
+        random: The random source for retry jitter.
     """
 
     def __init__(self, loop: SimLoop, process: Callable[[], Process], random: Random) -> None:
@@ -70,17 +70,17 @@ class Driver:
         self.random = random
         self._process = process
         self._origin = Origin()
-        self._waiting = 0  # how many calls of `wait` are under way
+        self._waiting = 0  # the number of `wait` calls in progress
         blocking.install()
 
     def context(self) -> Context:
-        """A context in which code belongs to the host."""
+        """Return a context in which code belongs to the host."""
         return self._process().context.copy()
 
     def wait(self, ready: Callable[[], bool], seconds: float | None) -> None:
-        """Run until `ready()` or until so many virtual seconds have passed; None is forever.
+        """Run until `ready()` is true or `seconds` of virtual time pass; None means no timeout.
 
-        Whatever makes it ready calls `wake`. Raises RuntimeError in a process that was forked.
+        Code that makes `ready()` true must call `wake`. Raises RuntimeError in a forked child.
         """
         self._origin.check()
         self.loop.one_thread.note_use()
@@ -92,7 +92,7 @@ class Driver:
                 self._run_until(ready, seconds)
 
     def sleep(self, seconds: float, ready: Callable[[], bool] = lambda: False) -> None:
-        """Let time pass, or less of it if `ready()`. Even 0 takes a moment, so polling ends."""
+        """Sleep, or return early once `ready()`. Even 0 advances time, so polling loops end."""
         self.wait(ready, seconds or POLL_SECONDS)
 
     def _run_until(self, ready: Callable[[], bool], seconds: float | None) -> None:
@@ -114,10 +114,10 @@ class Driver:
                 timer.cancel()
 
     def wake(self) -> None:
-        """What somebody waits for may have come.
+        """Stop the loop so that a waiting call rechecks its condition.
 
-        An idle connection hears from a killed node too: then nobody waits, and the loop may be
-        running for somebody else, whom stopping it would cut short.
+        Do nothing if no call is waiting, as when an idle connection is closed by a killed node: the
+        loop may be running for another caller, which must not be interrupted.
         """
         if self._waiting:
             self.loop.stop()
@@ -127,7 +127,7 @@ class Driver:
 
 
 class _Inbox(asyncio.Protocol):
-    """What has come for a blocking socket."""
+    """A protocol that buffers incoming data for a `BlockingSocket`."""
 
     def __init__(self, driver: Driver) -> None:
         self.driver = driver
@@ -160,7 +160,7 @@ class _Inbox(asyncio.Protocol):
 
 
 class BlockingSocket:
-    """As much of a connected, blocking socket as redis-py uses."""
+    """The subset of a connected, blocking socket that redis-py uses."""
 
     def __init__(self, driver: Driver, host: str, port: int, timeout: float | None) -> None:
         self._driver = driver
@@ -171,20 +171,20 @@ class BlockingSocket:
 
     @property
     def pending(self) -> bool:
-        """Whether `recv` would return at once."""
+        """Whether `recv` would return immediately."""
         return bool(self._inbox.data) or self._inbox.ended
 
     def settimeout(self, timeout: float | None) -> None:
-        """Virtual seconds that a call may take; None is forever, 0 is not to wait."""
+        """Set the timeout in virtual seconds; None blocks forever and 0 is non-blocking."""
         self._timeout = timeout
 
     def recv(self, size: int) -> bytes:
-        """Wait for bytes; b"" is the end.
+        """Wait for data and return it; b"" means EOF.
 
         Raises:
-            TimeoutError: when none came in time.
-            BlockingIOError: when none are here, and the timeout is 0.
-            OSError: when the connection broke.
+            TimeoutError: If no data arrives in time.
+            BlockingIOError: If no data is available and the timeout is 0.
+            OSError: If the connection is broken.
         """
         inbox = self._inbox
         if not self.pending:
@@ -203,7 +203,7 @@ class BlockingSocket:
         return b""
 
     def sendall(self, data: bytes) -> None:
-        """Send bytes; waits while the other side reads more slowly than this one writes."""
+        """Send data, blocking while the write buffer is full."""
         if self._closed or self._transport.is_closing():
             raise os_error(BrokenPipeError, errno.EPIPE)
         with self._driver.loop.one_thread:
@@ -214,33 +214,33 @@ class BlockingSocket:
                 raise TimeoutError("timed out")
 
     def shutdown(self, how: int) -> None:
-        """What `close` does anyhow."""
+        """Do nothing; `close` shuts the connection down."""
 
     def close(self) -> None:
-        """Close the connection; the other side hears of it when time goes on."""
+        """Close the connection; the peer is notified when the simulation next runs."""
         if not self._closed:
             self._closed = True
             if not self._driver.loop.is_closed():
                 self._transport.close()
 
     def getpeername(self) -> tuple[str, int]:
-        """The server's address."""
+        """Return the server's address."""
         address: tuple[str, int] = self._transport.get_extra_info("peername")
         return address
 
     def getsockname(self) -> tuple[str, int]:
-        """This side's address."""
+        """Return the local address."""
         address: tuple[str, int] = self._transport.get_extra_info("sockname")
         return address
 
     def fileno(self) -> int:
-        """It has none."""
+        """Return -1, since there is no file descriptor."""
         return -1
 
     def _connect(self, host: str, port: int) -> asyncio.Transport:
         driver = self._driver
         loop = driver.loop
-        loop._check_closed()  # before there is a coroutine that nobody would wait for
+        loop._check_closed()  # before creating a coroutine that would never be awaited
         with loop.one_thread:
             task = loop.create_task(
                 loop.create_connection(lambda: self._inbox, host, port), context=driver.context()
@@ -289,9 +289,9 @@ class SimConnection(Connection):
         super().send_packed_command(command, check_health)  # type: ignore[no-untyped-call]
 
     def can_read(self, timeout: float = _NO_WAIT) -> bool:
-        """Whether something can be read, within `timeout` virtual seconds.
+        """Return whether data is readable within `timeout` virtual seconds.
 
-        The pool looks before each command without naming a timeout: that look takes no time.
+        The pool calls this without a timeout before each command; that check takes no virtual time.
         """
         waits = timeout != _NO_WAIT
         sock: Any = self._sock
@@ -318,7 +318,7 @@ class SeededBackoff(AbstractBackoff):
         return self
 
     def compute(self, failures: int) -> float:
-        """Seconds to wait after so many failures."""
+        """Return the backoff in seconds after the given number of failures."""
         return min(RETRY_SECONDS_MAX, self._random.random() * RETRY_SECONDS_BASE * 2.0**failures)
 
 
@@ -336,7 +336,7 @@ class SimRetry(Retry):
         self._driver = driver
 
     def __deepcopy__(self, memo: object) -> SimRetry:
-        # redis-py copies the retry it is given for each connection; the simulation is one.
+        # redis-py deep-copies the policy for each connection, but the driver must stay shared.
         return SimRetry(self._driver, self._backoff, self._retries, self._supported_errors)
 
     def call_with_retry(
@@ -368,7 +368,7 @@ class SimRetry(Retry):
 
 
 def blocking_connections(driver: Driver, options: dict[str, Any]) -> type[SimConnection]:
-    """The class of a blocking client's connections, which run the simulation."""
+    """Return a connection class that drives the simulation, and set `options["retry"]`."""
     retry: Retry = options.pop("retry", None) or Retry(SeededBackoff(driver.random), CLIENT_RETRIES)
     options["retry"] = SimRetry(driver, retry._backoff, retry._retries, retry._supported_errors)
     return type("SimConnection", (SimConnection,), {"sim_driver": driver})
@@ -377,23 +377,23 @@ def blocking_connections(driver: Driver, options: dict[str, Any]) -> type[SimCon
 def asyncio_connections(
     driver: Driver, options: dict[str, Any], *, elsewhere: bool
 ) -> type[redis.asyncio.Connection]:
-    """The same for asyncio; `elsewhere` when they begin on another host than their caller's."""
+    """Return an asyncio connection class; `on_other_host` if its host is not the caller's."""
     set_async_retry(options, SeededBackoff(driver.random))
     base = _AsyncConnection if elsewhere else _ConfinedConnection
     return type("SimAsyncConnection", (base,), {"sim_driver": driver})
 
 
 class _ConfinedConnection(redis.asyncio.Connection):
-    """redis-py's asyncio connection, which on another loop would reach this machine's own ports."""
+    """An asyncio connection that only connects on a `SimLoop`, so it cannot reach real ports."""
 
     async def _connect(self) -> None:
         if not isinstance(asyncio.get_running_loop(), SimLoop):
-            raise RuntimeError(_OUTSIDE)  # noqa: TRY004 - no argument is of a wrong type
+            raise RuntimeError(_OUTSIDE)  # noqa: TRY004 - this is not an argument type error
         await super()._connect()  # type: ignore[no-untyped-call]
 
 
 class _AsyncConnection(_ConfinedConnection):
-    """redis-py's asyncio connection, made on a host of its own."""
+    """An asyncio connection that originates from its driver's host, not the caller's."""
 
     sim_driver: Driver
 

@@ -12,11 +12,11 @@ from redislab.worlds.clock import use_clock
 from redislab.worlds.sim.loop import DeadlockError
 from redislab.worlds.sim.world import EPOCH, SimWorld
 
-# Code that spins on the clock, `while time.time() < end: pass`, must see it move: so many reads at
-# one instant take so long.
+# Code that spins on the clock, such as `while time.time() < end: pass`, must see it advance. So
+# SPIN_READS reads at one instant take SPIN_SECONDS.
 SPIN_READS = 1000
 SPIN_SECONDS = 0.01
-# A coroutine cannot let time pass without an `await`.
+# A coroutine cannot advance time without an `await`, so this many reads raise DeadlockError.
 SPIN_READS_HOPELESS = 1_000_000
 
 
@@ -24,8 +24,8 @@ class ClientClock:
     """The clock of the host "client".
 
     Args:
-        world: the simulation.
-        run_for: lets time pass. It is the lab's, so that a scenario records it.
+        world: The simulation.
+        run_for: Advances time. Pass the lab's method, so that a scenario records the call.
     """
 
     def __init__(self, world: SimWorld, run_for: Callable[[float], None]) -> None:

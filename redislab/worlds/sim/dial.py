@@ -1,8 +1,8 @@
 """connect() on the simulated network.
 
-It follows Linux: a SYN that finds no listener is answered with RST (connection refused); one that
-is lost, or dropped by a full backlog, is sent again after 1, 3, 7 ... seconds; after 127 seconds
-connect() gives up.
+It follows Linux: a SYN that finds no listener is answered with RST (connection refused). A SYN that
+is lost, or dropped by a full backlog, is retransmitted after 1, 3, 7 ... seconds, and connect()
+times out after 127 seconds.
 """
 
 from __future__ import annotations
@@ -23,13 +23,13 @@ if TYPE_CHECKING:
 
 
 class Dial:
-    """One connect(): SYN, SYN again, until somebody answers or it gives up."""
+    """One connect() call, which retransmits SYN until it is answered or times out."""
 
     def __init__(self, network: Network, process: Process, local: Address, remote: Address) -> None:
         self.network = network
         self.loop = network.loop
         self.process = process
-        # What comes over the connection later is code of the one who asked for it.
+        # The connection's callbacks run in the caller's context.
         self.context = copy_context()
         self.local = local
         self.remote = remote
@@ -41,18 +41,18 @@ class Dial:
         self.timer: asyncio.TimerHandle | None = None
 
     def begin(self) -> None:
-        """Send the first SYN; each one plans the next."""
+        """Send the first SYN; each SYN schedules the next."""
         self._syn(0)
 
     def give_up(self) -> None:
-        """The caller waits no more."""
+        """Abandon the attempt, and abort the connection if it is already established."""
         if not self.over:
             self._finish()
         elif self.future.done() and not self.future.cancelled() and not self.future.exception():
             self.future.result().abort()
 
     def _aim(self, target: Host) -> None:
-        """Dial a host from now on."""
+        """Direct further SYNs to the given host."""
         self.target = target
         self.there = self.network.link(self.process.host, target)
         self.back = self.network.link(target, self.process.host)
@@ -82,7 +82,7 @@ class Dial:
             self.loop.schedule(arrival, self._syn_arrives, self.there.cuts)
 
     def _syn_arrives(self, cuts: int) -> None:
-        """The SYN is at the other host: its kernel answers, if it can be heard."""
+        """Handle a SYN at the target host, whose kernel answers if the return link is up."""
         if self.there.is_cut or cuts != self.there.cuts or not self.target.up or self.over:
             return
         listener = self.network.listener(self.remote, self.target)
@@ -100,7 +100,7 @@ class Dial:
             self._fail(ConnectionRefusedError, errno.ECONNREFUSED)
 
     def _answered(self, cuts: int) -> None:
-        """SYN-ACK: the connection stands on this side; the other learns it from our answer."""
+        """Establish the connection on this side; the peer follows when the ACK arrives."""
         if not self._hears(cuts):
             return
         self._finish()

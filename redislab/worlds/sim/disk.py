@@ -1,23 +1,22 @@
-"""A host's disk in the simulation: what a power failure takes, and every other way a disk fails.
+"""A simulated disk with power failures and fault injection.
 
-There is a page cache and a medium. Programs read and write the page cache; `sync` brings a file's
-bytes to the medium, `sync_directory` the names in a directory. What waits for thirty seconds gets
-there by itself, as on Linux (`medium.py`). A program that is killed leaves the page cache as it is,
-as in a real kernel. When the power fails the page cache is gone, and of what was still waiting an
-arbitrary part has reached the medium:
+The disk has a page cache and a medium (durable storage). Programs read and write the page cache;
+`sync` flushes a file's data to the medium, and `sync_directory` a directory's entries. Dirty data
+is written back automatically after thirty seconds, as on Linux (`medium.py`). Killing a program
+leaves the page cache intact, as in a real kernel. A power failure loses the page cache, and an
+arbitrary part of the pending changes has reached the medium:
 
-- of a file, any prefix of what was written since its last sync, cut at any byte;
-- of names made, moved and taken away, any prefix of these operations in their order, as a
-  journaling file system keeps them (`names_survive` is for one that writes its journal at once). A
-  sync of a directory keeps all operations up to the last one on that directory. POSIX promises no
-  more: the sync of a new file does not keep its name.
+- for a file, any prefix of the data written since its last sync, cut at any byte;
+- for creations, renames and deletions, any prefix of those operations in order, as in a journaling
+  file system (`names_survive` models one that commits its journal immediately). Syncing a directory
+  persists all operations up to the last one on that directory. POSIX promises no more: syncing a
+  new file does not persist its name.
 
-A sync that fails leaves what it was to write lost for good, also if a later sync succeeds: Linux
-marks the pages clean and forgets them. They read well until the power fails; then they are zeros.
+If a sync fails, its data is lost permanently, even if a later sync succeeds, because Linux marks
+the pages clean. They read correctly until a power failure, and are zeros afterward.
 
-Faults are injected one by one (`inject`): errors, short writes, slowness. `capacity_bytes` makes a
-disk that fills up. Chance comes from the one random source that the disk is given, so the same seed
-loses the same bytes.
+`inject` adds individual faults: errors, short writes and slow syncs. `capacity_bytes` lets the disk
+fill up. All randomness comes from the disk's random source, so the same seed loses the same bytes.
 """
 
 from __future__ import annotations
@@ -38,7 +37,7 @@ from redislab.worlds.sim.medium import DIRECTORY, Inode, Naming, Tree
 if TYPE_CHECKING:
     from redislab.server.environment import OpenMode
 
-# What a sync takes on a good SSD.
+# The duration of a sync on a good SSD.
 SYNC_SECONDS = 0.001
 
 Operation = Literal[
@@ -48,16 +47,16 @@ Operation = Literal[
 
 @dataclass(slots=True)
 class Fault:
-    """Something that goes wrong with the disk.
+    """A disk fault to inject.
 
     Attributes:
-        operation: with which call.
-        path: a pattern of the file's name (its last part), as in a shell.
-        error: the errno that the call fails with; 0 is none.
-        short: a write takes at most so many bytes; None is all.
-        seconds: a sync takes so much longer.
-        skip: how many such calls go well first.
-        times: how many go wrong; None is all.
+        operation: The affected operation.
+        path: A glob pattern for the file's base name.
+        error: The errno that the call fails with, or 0 for none.
+        short: The most bytes that a write accepts, or None for no limit.
+        seconds: The extra duration of a sync.
+        skip: The number of matching calls that succeed first.
+        times: The number of calls affected, or None for all.
     """
 
     operation: Operation
@@ -69,7 +68,7 @@ class Fault:
     times: int | None
 
     def strikes(self, operation: Operation, path: str) -> bool:
-        """Whether it is this call that goes wrong; counts it."""
+        """Return whether the fault affects this call, and update `skip` and `times`."""
         if operation != self.operation or not fnmatchcase(basename(path), self.path):
             return False
         if self.skip:
@@ -81,20 +80,20 @@ class Fault:
 
 
 class SimDisk:
-    """One host's disk.
+    """A host's simulated disk.
 
     Args:
-        random: decides what survives a power failure.
-        later: calls back after so many seconds, whatever becomes of the process that asked.
-        directory: a directory that is there from the start.
-        note: is told of what goes wrong, in words.
+        random: Decides what survives a power failure.
+        later: Schedules a callback after a delay, even if the calling process dies.
+        directory: A directory that exists initially.
+        note: Called with a description of each fault that triggers.
 
     Attributes:
-        sync_seconds: how long a sync takes.
-        capacity_bytes: how much fits on it; None is without end.
-        names_survive: a power failure takes no new, moved or removed name back.
-        writes_back: whether what waits long enough gets to the medium without a sync.
-        faults: what is still to go wrong.
+        sync_seconds: The duration of a sync.
+        capacity_bytes: The disk's size, or None for unlimited.
+        names_survive: Whether creations, renames and deletions always survive a power failure.
+        writes_back: Whether old dirty data reaches the medium without a sync.
+        faults: The injected faults that are still active.
     """
 
     def __init__(
@@ -117,7 +116,7 @@ class SimDisk:
         self._tree = Tree("/", directory)
         self._mount: Mount | None = None
 
-    # -- what a scenario does ----------------------------------------------------------------------
+    # -- the interface for scenarios ----------------------------------------------------------
 
     def inject(
         self,
@@ -130,17 +129,17 @@ class SimDisk:
         skip: int = 0,
         times: int | None = 1,
     ) -> Fault:
-        """Let a call go wrong; see `Fault`. `error` is an errno, such as errno.EIO."""
+        """Inject a fault; see `Fault`. `error` is an errno, such as errno.EIO."""
         fault = Fault(operation, path, error, short, seconds, skip, times)
         self.faults.append(fault)
         return fault
 
     def lose_power(self, kept: float | None = None) -> None:
-        """The page cache is gone.
+        """Simulate a power failure, which discards the page cache.
 
         Args:
-            kept: the share of what was still waiting that had reached the medium all the same;
-                None leaves it to chance.
+            kept: The fraction of pending changes that reached the medium anyway; None picks it at
+                random.
         """
 
         def keep(count: int) -> int:
@@ -152,20 +151,20 @@ class SimDisk:
             self._tree.seen.files[path].lose(keep)
 
     def wipe(self) -> None:
-        """A new, empty disk."""
+        """Erase the disk."""
         self.detach()
         self._tree = Tree("/", self.directory)
 
     def files(self) -> dict[str, bytes]:
-        """Every file as programs see it: its path and its bytes."""
+        """Return the contents of every file as programs see it, by path."""
         return {path: bytes(inode.content) for path, inode in sorted(self._tree.seen.files.items())}
 
     def medium(self) -> dict[str, bytes]:
-        """What would be left of every file if the power failed now and no more had got there."""
+        """Return the durable contents of every file, without any pending changes."""
         return {path: inode.durable for path, inode in sorted(self._tree.kept.files.items())}
 
     def put(self, files: Mapping[str, bytes]) -> None:
-        """Lay files on the disk, synced, in place of those of their names; so are all names."""
+        """Write files durably, replacing existing ones. This also syncs all directory entries."""
         tree = self._tree
         tree.settle(tree.made)
         for path, data in files.items():
@@ -177,16 +176,16 @@ class SimDisk:
                     names.directories[parent] = None
                     parent = dirname(parent)
 
-    # -- what a process gets -----------------------------------------------------------------------
+    # -- the interface for processes ----------------------------------------------------------
 
     def mount(self) -> Mount:
-        """The disk for one run of a program."""
+        """Return a mount of the disk for one run of a program, detaching the previous one."""
         self.detach()
         self._mount = Mount(self)
         return self._mount
 
     def detach(self) -> None:
-        """The program has ended: whatever is left of its code reads and writes nothing."""
+        """Detach the current mount, so that leftover code of a dead program cannot do I/O."""
         if self._mount is not None:
             self._mount.is_detached = True
             self._mount = None
@@ -194,7 +193,7 @@ class SimDisk:
     # -- for `Mount` -------------------------------------------------------------------------------
 
     def strike(self, operation: Operation, path: str) -> Fault | None:
-        """The fault that this call meets, if any; raises OSError if it only fails."""
+        """Return the fault that affects this call, if any; raise its error, except for a sync."""
         for fault in self.faults:
             if not fault.strikes(operation, path):
                 continue
@@ -209,7 +208,7 @@ class SimDisk:
         return None
 
     def inode(self, path: str) -> Inode:
-        """The file of a name."""
+        """Return the inode at a path; raise OSError if there is none."""
         inode = self.find(path)
         if inode is None:
             code = errno.EISDIR if path in self._tree.seen.directories else errno.ENOENT
@@ -217,14 +216,14 @@ class SimDisk:
         return inode
 
     def create(self, path: str) -> Inode:
-        """The file of a name, made if there is none."""
+        """Return the inode at a path, creating the file if needed."""
         if path not in self._tree.seen.files:
             self._check_new(path)
             self._name((path, Inode()))
         return self._tree.seen.files[path]
 
     def rename(self, source: str, target: str) -> None:
-        """Move a name."""
+        """Rename a file."""
         self.inode(source)
         if target not in self._tree.seen.files:
             self._check_new(target)
@@ -232,19 +231,19 @@ class SimDisk:
             self._name((target, source))
 
     def unlink(self, path: str) -> None:
-        """Take a name away."""
+        """Remove a file's directory entry."""
         self.inode(path)
         self._name((path, None))
 
     def mkdir(self, path: str) -> None:
-        """Make a directory."""
+        """Create a directory."""
         if path in self._tree.seen.directories or path in self._tree.seen.files:
             raise FileExistsError(errno.EEXIST, os.strerror(errno.EEXIST), path)
         self._check_new(path)
         self._name((path, DIRECTORY))
 
     def listdir(self, path: str) -> Iterator[str]:
-        """The names in a directory, in order."""
+        """Return the names in a directory, sorted."""
         names = self._tree.seen
         if path not in names.directories:
             code = errno.ENOTDIR if path in names.files else errno.ENOENT
@@ -253,23 +252,23 @@ class SimDisk:
         return (basename(name) for name in everything if dirname(name) == path != name)
 
     def find(self, path: str) -> Inode | None:
-        """The file of a name, if there is one."""
+        """Return the inode at a path, or None."""
         return self._tree.seen.files.get(path)
 
     def changed(self, what: Inode | Tree) -> None:
-        """A change waits for the medium."""
+        """Schedule writeback for a modified file or directory tree."""
         if self.writes_back:
             what.age(self._later)
 
     def room(self) -> int | None:
-        """How many bytes still fit; None is without end."""
+        """Return the free space in bytes, or None if unlimited."""
         if self.capacity_bytes is None:
             return None
         used = sum(len(inode.content) for inode in self._tree.seen.files.values())
         return max(0, self.capacity_bytes - used)
 
     async def wait(self, operation: Operation, path: str, done: Callable[[bool], None]) -> None:
-        """Let a sync take its time; `done` hears whether it went well, whoever is dead by then."""
+        """Wait for a sync; `done` is called with its success even if the process has died."""
         fault = self.strike(operation, path)
         error = fault.error if fault is not None else 0
         seconds = self.sync_seconds + (fault.seconds if fault is not None else 0.0)
@@ -288,7 +287,7 @@ class SimDisk:
         await future
 
     def settle(self, operation: Operation, path: str, done: Callable[[bool], None]) -> None:
-        """A sync that the program stands still for; `done` hears whether it went well."""
+        """Perform a blocking sync, which takes no virtual time; `done` gets its success."""
         fault = self.strike(operation, path)
         error = fault.error if fault is not None else 0
         done(not error)
@@ -296,7 +295,7 @@ class SimDisk:
             raise OSError(error, os.strerror(error), path)
 
     def names_synced(self, path: str) -> Callable[[bool], None]:
-        """What brings a directory's names, as they are now, to the medium."""
+        """Return a callback that persists a directory's current entries if the sync succeeds."""
         tree, last = self._tree, 0
         for at, (target, source) in enumerate(tree.pending, 1):
             moved_from = dirname(source) if isinstance(source, str) else None
@@ -322,7 +321,7 @@ class SimDisk:
 
 
 class Mount:
-    """A `SimDisk` as one run of a program sees it: a `redislab.server.environment.Disk`."""
+    """A `SimDisk` mounted for one run of a program; a `redislab.server.environment.Disk`."""
 
     def __init__(self, disk: SimDisk) -> None:
         self._disk = disk
@@ -338,42 +337,42 @@ class Mount:
         return file
 
     def rename(self, source: str, target: str) -> None:
-        """Give a file another name, in place of the file that has it."""
+        """Rename a file, replacing the target if it exists."""
         self._disk.rename(normpath(source), self._begin("rename", target))
 
     def unlink(self, path: str) -> None:
-        """Take a file's name away."""
+        """Remove a file."""
         self._disk.unlink(self._begin("unlink", path))
 
     def mkdir(self, path: str) -> None:
-        """Make a directory; raises FileExistsError if there is one."""
+        """Create a directory; raise FileExistsError if it exists."""
         self._disk.mkdir(self._begin("mkdir", path))
 
     def listdir(self, path: str) -> list[str]:
-        """The names in a directory, sorted."""
+        """Return the names in a directory, sorted."""
         self.check()
         return list(self._disk.listdir(normpath(path)))
 
     def size(self, path: str) -> int | None:
-        """How many bytes a file has; None if there is no such file."""
+        """Return a file's size in bytes, or None if it does not exist."""
         self.check()
         inode = self._disk.find(normpath(path))
         return None if inode is None else len(inode.content)
 
     async def sync_directory(self, path: str) -> None:
-        """Wait until the names in a directory are on the medium."""
+        """Wait until a directory's entries are durable."""
         self.check()
         path = normpath(path)
         self._disk.listdir(path)
         await self._disk.wait("sync_directory", path, self._disk.names_synced(path))
 
     def read(self, path: str) -> bytes:
-        """The bytes of a file."""
+        """Return a file's contents."""
         file = self.open(path, "read")
         return file.read(file.size())
 
     def overwrite(self, path: str, data: bytes) -> None:
-        """Put a file in the place of what has its name, in one step; here that takes no time."""
+        """Replace a file atomically; this takes no virtual time."""
         fresh = f"{path}.rewrite"
         file = self.open(fresh, "create")
         try:
@@ -389,12 +388,12 @@ class Mount:
         self._disk.settle("sync_directory", directory, self._disk.names_synced(directory))
 
     def claim(self, path: str) -> SimClaim:
-        """Have a file for oneself: no other program runs on this disk."""
+        """Open a file exclusively. No lock is needed, since only one program uses this disk."""
         self.open(path, "append").close()
         return SimClaim(self, path)
 
     def check(self) -> None:
-        """Raises OSError for what is left of a program that has ended."""
+        """Raise OSError if the program has ended and the mount is detached."""
         if self.is_detached:
             raise OSError(errno.EBADF, os.strerror(errno.EBADF))
 
@@ -406,18 +405,18 @@ class Mount:
 
 
 class SimClaim:
-    """A file that is written anew as a whole: a `redislab.server.environment.Claim`."""
+    """An exclusively held file that is rewritten whole; a `redislab.server.environment.Claim`."""
 
     def __init__(self, mount: Mount, path: str) -> None:
         self._mount = mount
         self._path = path
 
     def rewrite(self, data: bytes, *, sync: bool) -> None:
-        """Write it anew; here it is always on the medium at once."""
+        """Replace the file's contents. They are always durable immediately."""
         self._mount.overwrite(self._path, data)
 
     def close(self) -> None:
-        """Nobody else waits for it."""
+        """Do nothing, since there is no lock to release."""
 
 
 class SimFile:
@@ -434,7 +433,7 @@ class SimFile:
         self._position = 0
 
     def read(self, size: int) -> bytes:
-        """At most `size` bytes from where the last read ended; b"" at the end."""
+        """Read up to `size` bytes from the current position; return b"" at EOF."""
         inode = self._open(to_read=True)
         self._disk.strike("read", self._path)
         data = bytes(inode.content[self._position : self._position + size])
@@ -442,7 +441,7 @@ class SimFile:
         return data
 
     def write(self, data: bytes | bytearray | memoryview) -> int:
-        """Write at the end, into the page cache; returns how many bytes were taken."""
+        """Append to the page cache, and return the number of bytes written."""
         inode = self._open(to_read=False)
         fault = self._disk.strike("write", self._path)
         taken = bytes(data)
@@ -459,25 +458,25 @@ class SimFile:
         return len(taken)
 
     def truncate(self, size: int) -> None:
-        """Cut it down to `size` bytes."""
+        """Truncate the file to `size` bytes."""
         self._open(to_read=False)
         self._disk.strike("truncate", self._path)
         self._cut(size)
 
     def size(self) -> int:
-        """How many bytes it has."""
+        """Return the file's size in bytes."""
         return len(self._open().content)
 
     async def sync(self) -> None:
-        """Wait until what was written before is on the medium; raises OSError if it may not be."""
+        """Wait until earlier writes are durable; raise OSError if the sync fails."""
         await self._disk.wait("sync", self._path, self._synced())
 
     def settle(self) -> None:
-        """The same at once; raises OSError if what was written may not be on the medium."""
+        """Sync without taking virtual time; raise OSError if the sync fails."""
         self._disk.settle("sync", self._path, self._synced())
 
     def _synced(self) -> Callable[[bool], None]:
-        """What brings the file, as it is now, to the medium, or keeps it from it for good."""
+        """Return a callback that persists the current changes, or loses them if the sync fails."""
         inode = self._open()
         until = inode.made
 
@@ -490,11 +489,11 @@ class SimFile:
         return done
 
     def close(self) -> None:
-        """Close it. May be called again."""
+        """Close the file. Idempotent."""
         self._inode = None
 
     def empty(self) -> None:
-        """Cut it down to nothing, as opening it to be made anew does."""
+        """Truncate the file to zero bytes, as opening it in "create" mode does."""
         self._cut(0)
 
     def _cut(self, size: int) -> None:

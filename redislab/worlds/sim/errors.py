@@ -1,8 +1,8 @@
-"""Errors of simulated sockets, which say the same on every platform.
+"""Socket errors for the simulation, with the same message on every platform.
 
-An error has one number on Linux, another one on Windows and another one in a browser. Clients print
-it, and what they print is part of a run. So the words have Linux's number and text, while `errno`,
-which programs compare, is the platform's own.
+Error numbers differ between Linux, Windows and the browser. Clients print them, and that output is
+part of a run. So the message uses Linux's number and text, while `errno`, which programs compare,
+has the platform's value.
 """
 
 from __future__ import annotations
@@ -22,12 +22,12 @@ _LINUX = {
 
 
 def os_error(kind: type[Failure], code: int, text: str = "") -> Failure:
-    """An error with words of Linux.
+    """Create an OSError with Linux's number and text in its message.
 
     Args:
-        kind: its class.
-        code: its `errno`.
-        text: what it says; "" is what Linux says.
+        kind: The exception class.
+        code: The platform's `errno`.
+        text: The message; "" uses Linux's text.
     """
     number, usual = _LINUX[code]
     failure = kind(number, text or usual)

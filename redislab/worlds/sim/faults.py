@@ -1,40 +1,41 @@
-"""What the simulated network does to messages, as one frozen value.
+"""The latency, loss and other fault settings of the simulated network.
 
-TCP hides the loss of a packet by sending it again, so a program never sees one: it sees that bytes
-come late, or that the connection broke. The probabilities below are therefore about packets and
-connections, and what programs see of them is TCP's doing (see `transport.py`).
+TCP hides packet loss by retransmitting, so a program only sees late data or a broken connection.
+The probabilities below therefore apply to packets and connections, and TCP determines what programs
+observe (see `transport.py`).
 """
 
 from __future__ import annotations
 
 from dataclasses import dataclass, fields
 
-# Linux's smallest retransmission timeout, and how often it doubles before TCP gives the connection
-# up (tcp_retries2 = 15: after about 15 minutes, RFC 1122 asks for at least 100 seconds).
+# Linux's minimum and maximum retransmission timeouts, and when TCP drops the connection
+# (tcp_retries2 = 15: after about 15 minutes; RFC 1122 requires at least 100 seconds).
 RETRANSMISSION_SECONDS_MIN = 0.2
 RETRANSMISSION_SECONDS_MAX = 120.0
 RETRANSMISSION_GIVES_UP_SECONDS = 924.6
 
-# When an unanswered SYN is sent again (tcp_syn_retries = 6), and when connect() gives up.
+# When an unanswered SYN is retransmitted (tcp_syn_retries = 6), and when connect() times out.
 SYN_SECONDS = (0.0, 1.0, 3.0, 7.0, 15.0, 31.0, 63.0)
 CONNECT_GIVES_UP_SECONDS = 127.0
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Faults:
-    """The network's behavior. The default is that of one healthy data center.
+    """The network's behavior. The defaults model one healthy data center.
 
     Attributes:
-        latency_seconds: one way, on every link.
-        jitter_seconds: up to this much more for a message, drawn evenly.
-        bandwidth_bytes_per_second: of a link in one direction; None is unlimited.
-        loss_probability: of a packet; it is sent again after a timeout that doubles each time,
-            and all that follows it on its connection waits.
-        reset_probability: that a message breaks its connection, as a middlebox that forgot it.
-        stall_probability: that a message is held up on its way, and all that follows it.
-        stall_seconds_max: how long at most, drawn evenly.
-        clock_drift_max: each host's clock is fast or slow by up to this fraction (1e-4 is 100
-            parts in a million), drawn evenly when the host joins.
+        latency_seconds: The one-way latency of every link.
+        jitter_seconds: The maximum extra latency per message, drawn uniformly.
+        bandwidth_bytes_per_second: Per link and direction; None is unlimited.
+        loss_probability: The probability of losing a packet. It is retransmitted with exponential
+            backoff, and blocks later data on its connection.
+        reset_probability: The probability that a message resets its connection, as when a middlebox
+            has dropped its state.
+        stall_probability: The probability that a message stalls, blocking later data too.
+        stall_seconds_max: The maximum duration of a stall, drawn uniformly.
+        clock_drift_max: The maximum drift of a host's clock as a fraction (1e-4 is 100 ppm), drawn
+            uniformly when the host joins.
     """
 
     latency_seconds: float = 0.000_25

@@ -1,14 +1,13 @@
-"""One direction of a simulated TCP connection: from a write to the far kernel.
+"""One direction of a simulated TCP connection, from a write to the receiver's kernel.
 
-This is where TCP's promise is kept: bytes arrive in order and once, or the connection breaks. What
-TCP does not promise happens here as well: a peer that is cut off looks like one that is slow, for
-as long as nobody gives up.
+This implements TCP's guarantee: bytes arrive in order and exactly once, or the connection breaks.
+It also has TCP's limitation: a partitioned peer looks like a slow one until a timeout expires.
 
-- At most `WINDOW_BYTES` that the receiving *program* has not read are under way or in its kernel.
-- A segment that meets a cut, or a host without power, is lost. It and all behind it are sent again
-  after 0.2 s, 0.4 s ... 120 s (RFC 6298, as Linux does it), until it gets through or some 15
-  minutes have passed, when the connection ends with ETIMEDOUT.
-- Acknowledgments are not messages of their own, but a cut of the way back stops them, and with them
+- At most `WINDOW_BYTES` that the receiving *program* has not read are in flight or in its kernel.
+- A segment that meets a cut link or a powered-off host is lost. It and all later segments are
+  retransmitted after 0.2 s, 0.4 s ... 120 s (RFC 6298, as in Linux), until it is delivered or about
+  15 minutes have passed, when the connection fails with ETIMEDOUT.
+- Acknowledgments are not separate messages, but a cut of the return link blocks them, which stalls
   a sender whose window is full.
 """
 
@@ -30,14 +29,14 @@ if TYPE_CHECKING:
     from redislab.worlds.floating import Floating
     from redislab.worlds.sim.transport import SimTransport
 
-# What the two kernels hold of one direction, sent and not read.
+# The most bytes per direction that can be sent but not yet read.
 WINDOW_BYTES = 256 * 1024
-# The longest segment: a long write arrives in pieces, as it does in life.
+# The maximum segment size: a long write arrives in pieces, as on a real network.
 SEGMENT_BYTES_MAX = 64 * 1024
 
 
 class Flow:
-    """One direction of a connection: from a write to the far kernel."""
+    """One direction of a connection, from a write to the receiver's kernel."""
 
     __slots__ = (
         "attempts",
@@ -62,17 +61,17 @@ class Flow:
         self.sender = sender
         self.receiver = receiver
         self.link = self.network.link(sender.host, receiver.host)
-        # The floating address that it goes to, if it is one.
+        # The floating address that it is addressed to, if any.
         self.floating: Floating | None = None
-        # Bytes sent that the receiving program has not read, as far as the sender was told.
+        # Bytes sent that the receiving program has not read, as far as the sender knows.
         self.unread = 0
         self.last_arrival = 0.0
         self.sent = 0  # segments so far
-        # Lost segments in order, to be sent again, and what was written behind them.
+        # The retransmission queue: lost segments and those written after them, in order.
         self.lost: deque[Segment] = deque()
         self.attempts = 0
         self.silent_since = 0.0
-        # Bytes that were read while the way back was cut, and how often the sender has asked.
+        # Bytes that were read while the return link was cut, and the number of window probes.
         self.untold = 0
         self.probes = 0
 
@@ -91,7 +90,7 @@ class Flow:
             self._transmit(segment)
 
     def reset(self) -> None:
-        """Send RST, which nobody sends again if it is lost; what is still to be sent is not."""
+        """Send RST, which is never retransmitted, and discard the retransmission queue."""
         link, loop = self.link, self.network.loop
         self.lost.clear()
         segment = Segment(link.source.name, link.target.name, self.number, "rst", b"")
@@ -104,10 +103,10 @@ class Flow:
         self._schedule(segment, self._reset_arrives)
 
     def opened(self, size: int) -> None:
-        """The receiving program has read `size` bytes; the sender's window opens by as much.
+        """Open the sender's window by `size` bytes, which the receiving program has read.
 
-        A sender that waits for it hears of it when the acknowledgment gets there; one that does
-        not wait need not be told, which saves an event for each message.
+        A blocked sender is notified when the acknowledgment arrives. Otherwise the window is
+        updated immediately, which saves one event per message.
         """
         back, loop = self.receiver.flow.link, self.network.loop
         if back.is_cut:
@@ -121,7 +120,7 @@ class Flow:
             self.unread -= size
 
     def _probe_later(self, since: float) -> None:
-        """Acknowledgments do not get back: the sender asks again and again, as for lost data."""
+        """Schedule a window probe with backoff, while acknowledgments are being lost."""
         loop = self.network.loop
         loop.schedule(loop._now + _timeout(self.probes), self._probe, since)
         self.probes += 1
@@ -161,10 +160,10 @@ class Flow:
         self._schedule(segment, self._arrive)
 
     def _is_astray(self, segment: Segment) -> bool:
-        """Whether a segment goes to another host than the connection does.
+        """Return whether the floating address has left the connection's host, and handle it.
 
-        The floating address has moved. The host that has it now knows no such connection, and
-        answers with RST. One that has given it up does not answer.
+        The new holder does not know the connection, and answers with RST. A host that has released
+        the address does not answer.
         """
         assert self.floating is not None, "else it goes straight"
         holder = self.network.holder(self.floating, self.link.source)
@@ -208,7 +207,7 @@ class Flow:
         self.receiver.hear_reset(None)
 
     def _lose(self, segment: Segment) -> None:
-        """Keep a segment that did not get through, and plan to send it again."""
+        """Queue an undelivered segment, and schedule its retransmission."""
         segment.lost += 1
         if self.sender.is_gone_for_good:
             return
@@ -216,7 +215,7 @@ class Flow:
             if not self.attempts:
                 self.silent_since = self.network.loop._now
             self._plan()
-        # One that was under way at the cut stands before those that never left.
+        # A segment that was in flight at the cut goes before those that were never sent.
         place = len(self.lost)
         while place and self.lost[place - 1].number > segment.number:
             place -= 1
@@ -244,5 +243,5 @@ class Flow:
 
 
 def _timeout(attempts: int) -> float:
-    """How long TCP waits before it sends something for the next time."""
+    """Return the retransmission timeout after the given number of attempts."""
     return min(RETRANSMISSION_SECONDS_MIN * 2.0 ** min(attempts, 20), RETRANSMISSION_SECONDS_MAX)

@@ -1,13 +1,12 @@
-"""Hosts and processes: who an event belongs to, whether it may run, and what time it thinks it is.
+"""Simulated hosts, processes and host clocks.
 
-A `Host` is a machine: it has a name, an address, a clock, and it is up or down. A `Process` is one
-run of a program on it; killing and restarting a node makes a new process on the same host.
+A `Host` is a machine: it has a name, an address and a clock, and is up or down. A `Process` is one
+run of a program on it; restarting a node creates a new process on the same host.
 
-Which process a piece of code belongs to is told by the context variable `CURRENT`. asyncio copies
-the context into every task, callback and transport, so whatever a node starts belongs to the node
-without the node doing anything for it, and the loop can tell from any handle whose it is. That is
-all that pausing (its events are held back), killing (they are dropped) and clock drift (it reads
-another time) need.
+The context variable `CURRENT` holds the process that the running code belongs to. asyncio copies
+the context into every task, callback and transport, so everything that a node starts belongs to it
+automatically, and the loop can find the owner of any handle. That is enough to implement pausing
+(events are deferred), killing (they are dropped) and clock drift (it reads a different time).
 """
 
 from __future__ import annotations
@@ -27,9 +26,9 @@ _LEAST_WAIT_SECONDS = 1e-7
 
 
 class HostClock:
-    """A host's clock: it runs `rate` times as fast as the true one, from where it was set.
+    """A host's clock, which runs `rate` times as fast as true time since its last adjustment.
 
-    A rate of 1.0001 gains 0.1 ms a second, which is what a cheap crystal does (100 ppm).
+    A rate of 1.0001 gains 0.1 ms per second, typical of a cheap crystal (100 ppm).
     """
 
     __slots__ = ("_local", "_true", "jumped", "rate")
@@ -41,18 +40,18 @@ class HostClock:
         self._local = 0.0
 
     def local(self, true: float) -> float:
-        """What the clock shows at a true time."""
+        """Convert a true time to this clock's time."""
         return self._local + (true - self._true) * self.rate
 
     def true(self, local: float) -> float:
-        """The true time at which the clock will show `local`."""
+        """Convert this clock's time to true time."""
         return self._true + (local - self._local) / self.rate
 
     def due(self, local: float, now: float) -> float:
-        """The true time for a timer that is set `now`, to go off when the clock shows `local`.
+        """Return the true time at which a timer set `now` for the local time `local` fires.
 
-        Rounding may make it a hair early. Who then waits for the rest must not find that no time
-        passes, or it would do so forever.
+        Rounding can make a timer slightly early. Waiting for the remainder must then advance time,
+        or the caller would loop forever.
         """
         true = self.true(local)
         if true <= now and self.local(now) < local:
@@ -60,10 +59,10 @@ class HostClock:
         return true
 
     def adjust(self, now: float, *, rate: float | None = None, jump: float = 0.0) -> None:
-        """From the true time `now` on, run at another rate, or jump ahead by some seconds.
+        """Change the clock's rate or make it jump, effective at the true time `now`.
 
-        Timers that are already set keep the true time at which they go off, as timers of a
-        monotonic clock do that is set while they run.
+        Existing timers keep their true deadline, like timers on a monotonic clock when the system
+        time is set.
         """
         self._local = self.local(now) + jump
         self._true = now
@@ -91,13 +90,13 @@ class Process:
         self.host = host
         self.number = number
         self.state: Literal["running", "paused", "dead"] = "running"
-        # True unless it runs: what the loop asks before each event.
+        # True while paused or dead; the loop checks this before each event.
         self.held = False
         self.deferred: list[asyncio.Handle] = []
-        # Dicts where a set is meant: their order is that of insertion, in every process.
+        # Dicts are used as sets, because their insertion order is deterministic.
         self.transports: dict[SimTransport, None] = {}
         self.listeners: dict[Listener, None] = {}
-        # Its one thread, where work takes time; None where it takes none.
+        # Models the CPU time of its single thread; None if work takes no time.
         self.worker: Worker | None = None
         # A context in which code belongs to this process.
         self.context = self._own_context()
@@ -106,7 +105,7 @@ class Process:
         return f"<Process {self.number} of {self.host.name}, {self.state}>"
 
     def hold(self, handle: asyncio.Handle) -> None:
-        """Keep an event until the process goes on; a dead process's events are forgotten."""
+        """Defer an event until the process resumes, or drop it if the process is dead."""
         if self.state == "paused":
             self.deferred.append(handle)
 
@@ -126,7 +125,7 @@ class Host:
         self.ip = ip
         self.up = True
         self.clock = HostClock()
-        # The latest process: a host of this simulator runs one program.
+        # The latest process; a simulated host runs one program.
         self.process: Process | None = None
 
     def __repr__(self) -> str:

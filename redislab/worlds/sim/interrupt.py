@@ -1,14 +1,14 @@
-"""Ctrl-C, and a notebook's "interrupt", while a simulation runs.
+"""Handle Ctrl-C and a notebook's "interrupt" safely while a simulation runs.
 
-Python raises KeyboardInterrupt wherever the program happens to be. In a simulation that is nearly
-always in the middle of some node's work, which would be left half done, or in a place where Python
-can only print the exception and go on. So the first interrupt ends the run after the event at hand.
+Python raises KeyboardInterrupt at an arbitrary point. In a simulation, that is almost always in the
+middle of a node's work, which would be left half done, or somewhere Python can only print the
+exception and continue. So the first interrupt stops the run after the current event.
 """
 
 from __future__ import annotations
 
-# A client's command is a run of its own, and takes a tenth longer if the module `signal` converts
-# what goes in and out to its enums each time. This is the module behind it.
+# Each client command is a separate run, and would be 10% slower with the enum conversions of
+# `signal`. This is the C module behind it.
 import _signal  # type: ignore[import-not-found]
 import threading
 from collections.abc import Callable
@@ -18,11 +18,11 @@ SIGINT: int = _signal.SIGINT
 
 
 class InterruptBetweenEvents:
-    """Within its block an interrupt calls `stop`, and KeyboardInterrupt is raised at the end.
+    """A context manager that makes SIGINT call `stop`, and raises KeyboardInterrupt on exit.
 
-    A second one is raised at once: the event at hand may be a reader's own endless loop. Like
-    asyncio.Runner, it leaves a handler alone that somebody else has set, and threads other than the
-    main one, which get no signals.
+    A second interrupt is raised immediately, since the current event may be an infinite loop in
+    user code. Like asyncio.Runner, it does nothing if a custom handler is installed, or outside the
+    main thread.
     """
 
     __slots__ = ("_pending", "_stop", "_watches")

@@ -1,8 +1,8 @@
-"""The journal of a simulation: every message and every event, with virtual time stamps.
+"""The journal of a simulation: every message and every event, with virtual timestamps.
 
-It is the record that a space-time diagram is drawn from, and the history that two runs of one seed
-must share byte for byte. A message is one segment of a connection: what one `write()` sent, cut up
-where the receiver's window or `SEGMENT_BYTES_MAX` (see `transport.py`) says so.
+Space-time diagrams are drawn from it, and two runs with the same seed must produce it byte for
+byte. A message is one segment of a connection: the data of one `write()`, split as required by the
+receiver's window or `SEGMENT_BYTES_MAX` (see `flow.py`).
 """
 
 from __future__ import annotations
@@ -26,15 +26,15 @@ class Message:
     """One message on the network.
 
     Attributes:
-        sent: when its sender handed it to the network, in seconds.
-        delivered: when it reached the receiver's host; None if it is under way or was lost.
-        source: the name of the sending host.
-        target: the name of the receiving host.
-        connection: the connection's number.
-        kind: "open" (the connection stands), "data", "fin" (no more from this side), "rst"; or
-            "datagram", which is of no connection.
-        data: its bytes.
-        lost: how many times it was lost on its way and sent again.
+        sent: The time at which it was sent, in seconds.
+        delivered: The time at which it reached the receiving host; None if in flight or lost.
+        source: The name of the sending host.
+        target: The name of the receiving host.
+        connection: The connection's number.
+        kind: "open" (connection established), "data", "fin", "rst", or "datagram", which has no
+            connection.
+        data: The payload.
+        lost: The number of times that it was lost.
     """
 
     sent: float
@@ -48,7 +48,7 @@ class Message:
 
 
 class Segment:
-    """A message under way: what the network carries, and what becomes a `Message`."""
+    """The mutable, in-flight form of a `Message`."""
 
     __slots__ = (
         "connection",
@@ -72,12 +72,12 @@ class Segment:
         self.sent = 0.0
         self.delivered: float | None = None
         self.lost = 0
-        # How often its link had been cut when it left: a cut on its way takes it down.
+        # The link's cut count when it was sent; if that changes in flight, the segment is lost.
         self.cuts = 0
-        self.number = 0  # its place among all that its direction of the connection has sent
+        self.number = 0  # its sequence number within its direction of the connection
 
     def message(self) -> Message:
-        """What it looks like from outside."""
+        """Return an immutable snapshot of the segment."""
         return Message(
             self.sent,
             self.delivered,
@@ -91,12 +91,12 @@ class Segment:
 
 
 class Journal:
-    """Messages and events in the order in which they happened.
+    """Messages and events in chronological order.
 
     Args:
-        clock: the virtual time.
-        messages_max: keep at most so many, the latest; None keeps all.
-        bytes_max: and of those so many bytes at most; None keeps all.
+        clock: Returns the virtual time.
+        messages_max: The maximum number of recent messages to keep; None keeps all.
+        bytes_max: The maximum total size of those messages; None keeps all.
     """
 
     def __init__(
@@ -142,19 +142,19 @@ class Journal:
         return [event for _, event in self._events]
 
     def event(self, node: str, kind: str, detail: str = "") -> None:
-        """Write down that something happened just now."""
+        """Record an event at the current time."""
         sent = self.messages_forgotten + len(self._segments)
         self._events.append((sent, Event(self._clock(), node, kind, detail)))
 
     def segment(self, segment: Segment) -> None:
-        """Write down that a message was sent; its fate is read from it later."""
+        """Record a sent segment. Its delivery status is read from it later."""
         self._segments.append(segment)
         self._bytes_held += len(segment.data)
         if len(self._segments) > self._messages_max or self._bytes_held > self._bytes_max:
             self._forget()
 
     def to_json(self) -> str:
-        """The whole journal, one entry a line; bytes as Latin-1, which loses none of them."""
+        """Serialize the journal as a JSON array, one entry per line, with bytes as Latin-1."""
         lines = []
         for entry in self:
             fields = asdict(entry)
@@ -164,7 +164,7 @@ class Journal:
         return "[" + ",\n".join(lines) + "]"
 
     def _forget(self) -> None:
-        """Let the oldest tenth of the messages go; events stay, there are few of them."""
+        """Drop the oldest tenth of the messages. Events are few, so they are all kept."""
         messages, size = 0.9 * self._messages_max, 0.9 * self._bytes_max
         while len(self._segments) > max(1, messages) or (
             self._bytes_held > size and len(self._segments) > 1

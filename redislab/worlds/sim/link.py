@@ -1,4 +1,4 @@
-"""One direction between two hosts: where cuts, delays and chance act."""
+"""A one-way link between two simulated hosts, which applies cuts, delays and random faults."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from redislab.worlds.sim.hosts import Host
 
 
 class Link:
-    """One direction between two hosts."""
+    """A one-way link between two hosts."""
 
     __slots__ = (
         "cuts",
@@ -32,16 +32,16 @@ class Link:
         self.cuts = 0
         self.extra_seconds = 0.0
         self.extra_jitter = 0.0
-        # When the last byte that was sent has left, on a link of limited bandwidth.
+        # With limited bandwidth: the time at which the last queued byte has been transmitted.
         self.free_at = 0.0
 
     def heal(self) -> None:
-        """Undo the cut and the delay."""
+        """Remove the cut and the delay."""
         self.is_cut = False
         self.extra_seconds = self.extra_jitter = 0.0
 
     def travel_seconds(self, now: float, size: int) -> float:
-        """How long a message of `size` bytes that leaves now is on its way, chance included."""
+        """Return a randomly drawn transit time for a message of `size` bytes sent at `now`."""
         faults, chance = self.faults, self.random.random
         seconds = faults.latency_seconds + self.extra_seconds
         jitter = faults.jitter_seconds + self.extra_jitter
@@ -60,6 +60,6 @@ class Link:
         return seconds
 
     def breaks(self) -> bool:
-        """Whether chance has it that the next message breaks its connection."""
+        """Decide at random whether the next message resets its connection."""
         probability = self.faults.reset_probability
         return bool(probability) and self.random.random() < probability

@@ -1,7 +1,7 @@
-"""Listening on the simulated network: the kernel's backlog, and asyncio's server object.
+"""Listening sockets on the simulated network: the kernel's backlog and asyncio's server object.
 
-A stopped process still has its kernel: a client's connection stands in the backlog, and nobody
-answers, until the process goes on and accepts it.
+The kernel of a paused process keeps running: a client's connection waits unanswered in the backlog
+until the process resumes and accepts it.
 """
 
 from __future__ import annotations
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 
 class Listener:
-    """A listening socket: where it listens, whose it is, and who has not been accepted yet."""
+    """A listening socket: its address, its process and its backlog of unaccepted connections."""
 
     __slots__ = ("address", "backlog", "factory", "process", "queue", "server")
 
@@ -39,19 +39,19 @@ class Listener:
         self.queue: list[SimTransport] = []
 
     def connected(self, transport: SimTransport) -> None:
-        """The kernel has a new connection; the program gets it as soon as it runs."""
+        """Add a new connection to the backlog; the program accepts it as soon as it runs."""
         self.queue.append(transport)
         self.accept()
 
     def accept(self) -> None:
-        """Hand over what waits in the backlog, unless the process stands still."""
+        """Accept the connections in the backlog, unless the process is suspended."""
         while self.queue and not self.process.held and self.server.is_serving():
             transport = self.queue.pop(0)
             transport.accept(self.process.context.copy(), self.factory, self.server)
 
 
 class SimServer(asyncio.AbstractServer):
-    """What `loop.create_server` returns."""
+    """The simulated `asyncio.Server`, returned by `loop.create_server`."""
 
     def __init__(self, network: Network, loop: SimLoop) -> None:
         self._network = network
@@ -68,25 +68,25 @@ class SimServer(asyncio.AbstractServer):
         return tuple(ListeningSocket(listener.address) for listener in self.listeners)
 
     def get_loop(self) -> asyncio.AbstractEventLoop:
-        """The loop it serves on."""
+        """Return the server's loop."""
         return self._loop
 
     def is_serving(self) -> bool:
-        """Whether it accepts connections."""
+        """Return whether the server accepts connections."""
         return self._serving
 
     def begin(self) -> None:
-        """Accept connections."""
+        """Start accepting connections."""
         self._serving = True
         for listener in self.listeners:
             listener.accept()
 
     async def start_serving(self) -> None:
-        """Accept connections, if it does not yet."""
+        """Start accepting connections, if not already started."""
         self.begin()
 
     async def serve_forever(self) -> None:
-        """Accept connections until cancelled."""
+        """Accept connections until canceled."""
         self.begin()
         try:
             await self._loop.create_future()
@@ -94,7 +94,7 @@ class SimServer(asyncio.AbstractServer):
             self.close()
 
     def close(self) -> None:
-        """Stop listening; connections that were accepted live on."""
+        """Stop listening; accepted connections stay open."""
         if self._closed:
             return
         self._closed = True
@@ -105,7 +105,7 @@ class SimServer(asyncio.AbstractServer):
         self.detach(0)
 
     async def wait_closed(self) -> None:
-        """Wait until it is closed and its last connection is gone."""
+        """Wait until the server and all of its connections are closed."""
         if self._closed and not self._open:
             return
         waiter: asyncio.Future[None] = self._loop.create_future()
@@ -113,11 +113,11 @@ class SimServer(asyncio.AbstractServer):
         await waiter
 
     def attach(self) -> None:
-        """One more connection."""
+        """Increment the count of open connections."""
         self._open += 1
 
     def detach(self, count: int = 1) -> None:
-        """One connection less."""
+        """Decrement the count of open connections, and wake `wait_closed` if it is done."""
         self._open -= count
         if self._closed and not self._open:
             waiters, self._waiters = self._waiters, []
@@ -127,7 +127,7 @@ class SimServer(asyncio.AbstractServer):
 
 
 class ListeningSocket:
-    """As much of a listening socket as programs ask for."""
+    """The subset of a listening socket's interface that programs use."""
 
     def __init__(self, address: Address) -> None:
         self._address = address
@@ -136,9 +136,9 @@ class ListeningSocket:
         self.proto = 6
 
     def getsockname(self) -> Address:
-        """Its address."""
+        """Return the listening address."""
         return self._address
 
     def fileno(self) -> int:
-        """It has none."""
+        """Return -1, since there is no file descriptor."""
         return -1

@@ -1,18 +1,19 @@
 """The deterministic event loop: asyncio on a virtual clock.
 
-`SimLoop` is an asyncio event loop that never waits. It runs what is ready; when nothing is, it
-moves its clock to the next timer. Time passes only there, so an hour of heartbeats takes as long as
-their Python code does, and the same program with the same seed has the same history.
+`SimLoop` is an asyncio event loop that never waits. It runs the ready callbacks, and when there are
+none, it advances its clock to the next timer. Time passes only then, so an hour of heartbeats takes
+as long as their Python code does, and the same program with the same seed has the same history.
 
-Three things make it more than a fast clock:
+It has three more features:
 
-- It knows whose an event is (`hosts.py`), and holds back or drops what belongs to a process that is
-  paused or dead.
-- It can be entered while another loop runs in this thread, as a notebook's kernel does: the running
-  loop is set aside and put back.
-- If nothing is scheduled and somebody still waits, that is a deadlock, and it says who waits where.
+- It knows which process owns each event (`hosts.py`), and defers or drops the events of a paused or
+  dead process.
+- It can be entered while another loop runs in this thread, as in a notebook kernel: the running
+  loop is swapped out and restored.
+- If nothing is scheduled and a task is still waiting, it reports a deadlock and lists the waiting
+  tasks.
 
-Nothing here needs a thread, a socket or a pipe, so it runs in Pyodide as well.
+It needs no threads, sockets or pipes, so it also runs in Pyodide.
 """
 
 from __future__ import annotations
@@ -45,43 +46,43 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-# After so many rounds at one instant the clock moves on all the same: a task that polls with
-# `await asyncio.sleep(0)` would otherwise never see a timer go off.
+# After this many iterations at one instant, the clock advances anyway. Otherwise a task that polls
+# with `await asyncio.sleep(0)` would starve all timers.
 ROUNDS_MAX = 10_000
-# And with no timer either, it is a busy loop that nothing can end.
+# After this many iterations with no timer, it is a busy loop that nothing can end.
 ROUNDS_HOPELESS = 1_000_000
-# How long, in virtual seconds, `run_until_complete` waits while only others' timers go off. A
-# server's cron would let it wait forever.
+# The virtual seconds that `run_until_complete` waits while only unrelated timers fire. Without a
+# limit, a server's cron would keep it waiting forever.
 PATIENCE_SECONDS = 24 * 3600.0
-# Cancelled timers are swept out when there are this many of them, and more than half.
+# Canceled timers are purged when they exceed both this count and half of all timers.
 CANCELLED_MAX = 64
-# After so many timers the progress of a long run is updated.
+# The progress line is updated once per this many timers.
 TICK_TIMERS = 256
 
-# When it is due, the order in which it was scheduled, and either a handle of asyncio's or a
-# callback of the network's own with its one argument, which belongs to no process.
+# The due time, a sequence number, and either an asyncio handle or a kernel callback (owned by no
+# process) with its argument.
 _Timer = tuple[float, int, Any, Any, Any]
 
 
 class DeadlockError(RuntimeError):
-    """Nothing can ever happen again, and somebody still waits; the message says who and where."""
+    """A wait that can never finish; the message lists the waiting tasks and where they wait."""
 
 
 class SimLoop(asyncio.BaseEventLoop):
     """An event loop on a virtual clock, with a simulated network.
 
     Args:
-        seed: of the network's one random source, which decides everything that is left to chance.
-        faults: what the network does to messages.
-        journal: where messages and events are written; a new one by default.
-        patience_seconds: virtual seconds after which `run_until_complete` gives up waiting.
+        seed: The seed of the network's random source, which drives all of its randomness.
+        faults: The network's fault settings.
+        journal: The journal for messages and events; a new one by default.
+        patience_seconds: The virtual seconds after which `run_until_complete` gives up.
 
     `asyncio.Runner(loop_factory=SimLoop)` works, and so does `run_until_complete` inside a running
     loop, which asyncio's own loops refuse.
     """
 
     if TYPE_CHECKING:
-        # What BaseEventLoop has and typeshed does not list.
+        # Attributes of BaseEventLoop that typeshed omits.
         _closed: bool
         _ready: deque[Any]
         _stopping: bool
@@ -114,28 +115,27 @@ class SimLoop(asyncio.BaseEventLoop):
         self.tokens = Random(f"lock tokens/{seed}")
         # A context that belongs to no process.
         self.kernel = Context()
-        # What is to be done as soon as the run that is under way stands still.
+        # Actions to run as soon as the current run has stopped.
         self._put_off: deque[Callable[[], object]] = deque()
-        # Whether any host's clock differs from the true one: only then is it worth asking whose
-        # time is meant.
+        # Whether any host's clock differs from true time; if not, the host lookup is skipped.
         self.skewed = False
         self.patience_seconds = patience_seconds
         self.journal = journal if journal is not None else Journal(lambda: self._now)
         self.network = Network(self, seed, faults or Faults(), self.journal)
 
     def _check_closed(self) -> None:
-        if self._closed:  # as the other worlds say it
+        if self._closed:  # the same message as in the other worlds
             raise RuntimeError("the lab is closed")
 
     # -- time ----------------------------------------------------------------------------------
 
     @property
     def now(self) -> float:
-        """The true time in seconds, whatever anybody's clock shows."""
+        """The true time in seconds, independent of any host's clock."""
         return self._now
 
     def time(self) -> float:
-        """What the clock of the current host shows, in seconds."""
+        """Return the time on the current host's clock, in seconds."""
         if self.skewed:
             process = CURRENT.get()
             if process is not None:
@@ -145,13 +145,13 @@ class SimLoop(asyncio.BaseEventLoop):
     def call_soon(  # type: ignore[override]
         self, callback: Callable[..., object], *args: Any, context: Context | None = None
     ) -> asyncio.Handle:
-        """Run a callback at this instant, after what is ready already."""
+        """Run a callback at this instant, after those that are already ready."""
         self._check_closed()
         handle = events.Handle(callback, args, self, context)
         self._ready.append(handle)
         return handle
 
-    # There are no other threads in here, and Pyodide has none at all.
+    # The simulation has no other threads, and Pyodide has none at all.
     call_soon_threadsafe = call_soon  # type: ignore[assignment]
 
     def call_later(  # type: ignore[override]
@@ -184,14 +184,14 @@ class SimLoop(asyncio.BaseEventLoop):
         return timer
 
     def schedule(self, when: float, callback: Callable[[Any], object], argument: Any) -> None:
-        """Run the network's own callback at the true time `when`, whoever is paused or dead."""
+        """Run a kernel callback at the true time `when`, even if processes are paused or dead."""
         self._sequence += 1
         heapq.heappush(self._timers, (when, self._sequence, None, callback, argument))
 
     def kernel_timer(
         self, when: float, callback: Callable[[Any], object], argument: Any
     ) -> asyncio.TimerHandle:
-        """The same, for what may have to be cancelled."""
+        """Schedule a kernel callback like `schedule`, and return a handle to cancel it."""
         timer = events.TimerHandle(when, callback, (argument,), self, self.kernel)
         timer._scheduled = True  # type: ignore[attr-defined]
         self._sequence += 1
@@ -199,15 +199,15 @@ class SimLoop(asyncio.BaseEventLoop):
         return timer
 
     def put_off(self, seconds: float, action: Callable[[], object]) -> None:
-        """Do something after so many seconds of true time, as a program does it between two runs.
+        """Call `action` after `seconds` of true time, outside the running loop.
 
-        Whatever runs the simulation then stands still meanwhile, so the action may run it itself.
+        The current run is suspended during the call, so the action may run the simulation itself.
         """
         self._check_closed()
         self.schedule(self._now + seconds, self._stand_still, action)
 
     def check_idle(self) -> None:
-        """Raises RuntimeError if this loop is running: nobody can wait for it from within."""
+        """Raise RuntimeError if this loop is running, since it cannot be waited for from inside."""
         self.one_thread.check()
         if self._in_executor:
             raise RuntimeError(
@@ -225,16 +225,16 @@ class SimLoop(asyncio.BaseEventLoop):
     # -- running -------------------------------------------------------------------------------
 
     def run_forever(self) -> None:
-        """Run until `stop` is called, or until something was done that had been put off.
+        """Run until `stop` is called, or until a `schedule_between_runs` action has run.
 
         Raises:
-            DeadlockError: when nothing is left to do.
-            KeyboardInterrupt: after the event at hand, when Ctrl-C was pressed.
-            RuntimeError: when this loop is running already.
+            DeadlockError: If nothing is left to run.
+            KeyboardInterrupt: On Ctrl-C, after the current event.
+            RuntimeError: If this loop is already running.
         """
         self._check_closed()
         self.check_idle()
-        if not self._put_off:  # else an interrupt has come before it could be done
+        if not self._put_off:  # otherwise an interrupt has left an action pending
             with self.one_thread, InterruptBetweenEvents(self.stop):
                 self._run_in_place()
         while self._put_off:
@@ -244,7 +244,7 @@ class SimLoop(asyncio.BaseEventLoop):
         """Run until a future or coroutine is done, and return its result.
 
         Raises:
-            DeadlockError: when it can never be done, or is not within `patience_seconds`.
+            DeadlockError: If it can never finish, or does not finish within `max_wait_s`.
         """
         self._check_closed()
         is_new = not asyncio.isfuture(future)
@@ -273,7 +273,7 @@ class SimLoop(asyncio.BaseEventLoop):
         """Let time pass up to a moment of true time."""
         over: list[bool] = []
         timer = self.kernel_timer(moment, self._end_span, over)
-        # Somebody else may wait meanwhile, and be patient for less than that.
+        # An enclosing wait may have an earlier deadline, which must not apply here.
         self._horizon, horizon = float("inf"), self._horizon
         try:
             while not over:
@@ -297,12 +297,12 @@ class SimLoop(asyncio.BaseEventLoop):
     # -- processes -----------------------------------------------------------------------------
 
     def release(self, process: Process) -> None:
-        """A process goes on: what was held back is run, in order, after what is ready."""
+        """Queue a resumed process's deferred events in order, after those that are ready."""
         deferred, process.deferred = process.deferred, []
         self._ready.extend(deferred)
 
     def bury(self, process: Process) -> None:
-        """A process is dead: none of its events and none of its tasks run again."""
+        """Discard all events and tasks of a dead process."""
         alive = [timer for timer in self._timers if not _belongs(timer[2], process)]
         if len(alive) < len(self._timers):
             # In place: the running loop holds on to this list.
@@ -312,10 +312,10 @@ class SimLoop(asyncio.BaseEventLoop):
         for task, owner in list(self._task_processes.items()):
             if owner is process:
                 self._discard(task)
-        # Last, for a task that never ran is held by its first step alone.
+        # Do this last, because a task that never ran is referenced only by its first step.
         process.deferred.clear()
 
-    # -- what asyncio asks of a loop -----------------------------------------------------------
+    # -- the asyncio loop interface -----------------------------------------------------------
 
     def create_task(  # type: ignore[override]
         self,
@@ -328,7 +328,7 @@ class SimLoop(asyncio.BaseEventLoop):
         """Start a task; it belongs to the process of its context."""
         self._check_closed()
         self._tasks_made += 1
-        # asyncio numbers tasks through the whole interpreter: a second lab would differ.
+        # asyncio's default names use a global counter, so they would differ in a second lab.
         name = name or f"Task-{self._tasks_made}"
         task = asyncio.Task(coro, loop=self, name=name, context=context, **options)
         owner = CURRENT.get() if context is None else context.get(CURRENT)
@@ -365,7 +365,7 @@ class SimLoop(asyncio.BaseEventLoop):
         start_serving: bool = True,
         **options: Any,
     ) -> asyncio.AbstractServer:
-        """Listen on the simulated network; raises OSError if an address is taken."""
+        """Listen on the simulated network; raise OSError if an address is in use."""
         _refuse_sockets(ssl, sock)
         return self.network.serve(protocol_factory, host, port or 0, backlog, start_serving)
 
@@ -375,22 +375,22 @@ class SimLoop(asyncio.BaseEventLoop):
         port: int | str | None,
         *,
         family: int = 0,
-        type: int = 0,  # noqa: A002 - the loop's interface names it so
+        type: int = 0,  # noqa: A002 - the name in asyncio's interface
         proto: int = 0,
         flags: int = 0,
     ) -> list[tuple[int, int, int, str, tuple[str, int]]]:
-        """The simulated network's addresses of a host; it knows its own hosts and no others."""
+        """Resolve a host name. Only hosts of the simulated network are known."""
         ip = self.network.resolve(host)
         return [(socket.AF_INET, socket.SOCK_STREAM, 6, "", (ip, int(port or 0)))]
 
     async def getnameinfo(self, sockaddr: tuple[str, int] | Any, flags: int = 0) -> tuple[str, str]:
-        """An address is its own name here."""
+        """Return the numeric address and port, without a reverse lookup."""
         return sockaddr[0], str(sockaddr[1])
 
     def run_in_executor(  # type: ignore[override]
         self, executor: object, func: Callable[..., T], *args: Any
     ) -> asyncio.Future[T]:
-        """Run a function here and now: a thread would bring its own order of events."""
+        """Run a function synchronously, because a thread would make the order nondeterministic."""
         future: asyncio.Future[T] = self.create_future()
         self._in_executor = self.is_running()
         try:
@@ -402,12 +402,12 @@ class SimLoop(asyncio.BaseEventLoop):
         return future
 
     async def shutdown_default_executor(self, timeout: float | None = None) -> None:  # noqa: ASYNC109
-        """There is none."""
+        """Do nothing, since there is no executor."""
 
-    # -- inside --------------------------------------------------------------------------------
+    # -- internals ----------------------------------------------------------------------------
 
     def _run_in_place(self) -> None:
-        """Run until stopped, in the place of the loop that this thread runs, if it runs one."""
+        """Run until stopped, temporarily replacing this thread's running loop, if any."""
         outer = events._get_running_loop()
         outer_task = None
         if outer is not None and hasattr(tasks, "_swap_current_task"):
@@ -430,7 +430,7 @@ class SimLoop(asyncio.BaseEventLoop):
                 tasks._swap_current_task(outer, outer_task)  # type: ignore[attr-defined]
 
     def _run_until_stopped(self) -> None:
-        """Run what is ready; when nothing is, move the clock to the next timer and run that."""
+        """Run ready callbacks; when there are none, advance the clock and run the next timer."""
         ready = self._ready
         while True:
             if ready and (self._rounds < ROUNDS_MAX or not self._has_timer()):
@@ -477,7 +477,7 @@ class SimLoop(asyncio.BaseEventLoop):
             handle._run()
 
     def _has_timer(self) -> bool:
-        """Whether a timer is left that was not cancelled; cancelled ones in front are dropped."""
+        """Drop canceled timers from the top of the heap, and return whether any timer remains."""
         timers = self._timers
         while timers and timers[0][2] is not None and timers[0][2]._cancelled:
             heapq.heappop(timers)
@@ -485,7 +485,7 @@ class SimLoop(asyncio.BaseEventLoop):
         return bool(timers)
 
     def _timer_handle_cancelled(self, handle: asyncio.TimerHandle) -> None:
-        """A handle tells that it was cancelled: asyncio's clients set a timer for each reply."""
+        """Count a canceled timer and purge in bulk; asyncio clients set a timer for each reply."""
         if not handle._scheduled:  # type: ignore[attr-defined]
             return
         self._cancelled += 1
@@ -506,7 +506,7 @@ class SimLoop(asyncio.BaseEventLoop):
         self.stop()
 
     def _discard(self, task: asyncio.Task[Any]) -> None:
-        """End a task as a killed process does: without a word, and never to be run again."""
+        """End a task silently and permanently, as when its process is killed."""
         if task.done():
             return
         task._log_destroy_pending = False  # type: ignore[attr-defined]
@@ -514,12 +514,12 @@ class SimLoop(asyncio.BaseEventLoop):
         if coroutine is None:
             return
         if getattr(coroutine, "cr_running", False):
-            # It is killing itself; it will be gone as soon as it waits.
+            # The task is killing its own process; discard it at its next await.
             self.schedule(self._now, self._discard, task)
             return
         owner = self._task_processes.pop(task, None)
-        # Python has no way to drop a coroutine: it must be unwound. What its `finally` blocks do
-        # meets closed connections and a loop that runs nothing for a dead process.
+        # Python cannot drop a coroutine without unwinding it. Its `finally` blocks have no effect,
+        # because its connections are closed and the loop runs nothing for a dead process.
         with contextlib.suppress(Exception):
             if owner is not None:
                 owner.context.copy().run(coroutine.close)
@@ -527,10 +527,10 @@ class SimLoop(asyncio.BaseEventLoop):
                 coroutine.close()
 
     def _write_to_self(self) -> None:
-        """Nobody waits outside, so there is nobody to wake."""
+        """Do nothing, since the loop never blocks and needs no wakeup."""
 
     def _process_events(self, event_list: object) -> None:
-        """There is no selector."""
+        """Do nothing, since there is no selector."""
 
 
 def _belongs(handle: Any, process: Process) -> bool:

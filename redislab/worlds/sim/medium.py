@@ -1,9 +1,9 @@
-"""What lies between a page cache and the medium: changes that were made and have not got there yet.
+"""The simulated page cache: changes that have not yet reached the storage medium.
 
-A file's bytes and the tree of names are kept in the same way: as programs see them, as they are on
-the medium, and the list of changes between the two, in order. A sync brings changes to the medium,
-and so does time, for the kernel writes back by itself what is old. When the power fails, the medium
-is what counts, and some prefix of the changes that had got there all the same.
+A file's data and the directory tree are modeled the same way: the state that programs see, the
+state on the medium, and the ordered list of changes between them. Changes reach the medium through
+a sync, or through the kernel's writeback of old data. After a power failure, only the medium
+remains, plus some prefix of the pending changes.
 """
 
 from __future__ import annotations
@@ -15,50 +15,50 @@ from typing import Generic, TypeVar
 
 ChangeT = TypeVar("ChangeT")
 
-# Linux looks every five seconds for what has been waiting for thirty (dirty_writeback_centisecs,
-# dirty_expire_centisecs).
+# Every five seconds, Linux writes back data that has been dirty for thirty
+# (dirty_writeback_centisecs, dirty_expire_centisecs).
 WRITE_BACK_STEP_SECONDS = 5.0
 WRITE_BACK_STEPS = 6
 
 
 class Unsynced(ABC, Generic[ChangeT]):
-    """Something with changes that the medium has not got.
+    """An object with pending changes that have not reached the medium.
 
     Attributes:
-        pending: those changes, in order.
-        synced: how many of all that were ever made the medium has.
+        pending: The pending changes, in order.
+        synced: The total number of changes that have reached the medium.
     """
 
     def __init__(self) -> None:
         self.pending: list[ChangeT] = []
         self.synced = 0
-        # How many changes there were at each of the kernel's last looks.
+        # The total number of changes at each of the recent writeback checks.
         self._looks: deque[int] = deque()
         self._is_looked_at = False
 
     @abstractmethod
     def apply(self, change: ChangeT) -> None:
-        """Bring a change to the medium."""
+        """Write a change to the medium."""
 
     @abstractmethod
     def weigh(self, change: ChangeT) -> int:
-        """In how many steps a change gets to the medium."""
+        """Return the number of atomic steps in which a change reaches the medium."""
 
     @abstractmethod
     def apply_part(self, change: ChangeT, steps: int) -> None:
-        """Bring the first steps of a change to the medium."""
+        """Write the first steps of a change to the medium."""
 
     @abstractmethod
     def forget(self) -> None:
-        """From now on it is what is on the medium."""
+        """Reset the visible state to the state on the medium."""
 
     @property
     def made(self) -> int:
-        """How many changes were ever made."""
+        """The total number of changes ever made."""
         return self.synced + len(self.pending)
 
     def settle(self, until: int) -> None:
-        """The first `until` of all changes are on the medium."""
+        """Write changes to the medium, until a total of `until` have been written."""
         count = until - self.synced
         if count > 0:
             for change in self.pending[:count]:
@@ -67,7 +67,7 @@ class Unsynced(ABC, Generic[ChangeT]):
             self.synced = until
 
     def lose(self, keep: Callable[[int], int]) -> None:
-        """The power fails; `keep` says how many of so many steps had been taken all the same."""
+        """Simulate a power failure; `keep` returns how many of the pending steps survive."""
         left = keep(sum(self.weigh(change) for change in self.pending))
         for change in self.pending:
             if left <= 0:
@@ -83,7 +83,7 @@ class Unsynced(ABC, Generic[ChangeT]):
         self.forget()
 
     def age(self, later: Callable[[float, Callable[[], None]], object]) -> None:
-        """A change was made: the kernel will look, again and again, until nothing is pending."""
+        """Schedule periodic writeback checks until no changes are pending."""
 
         def look() -> None:
             self._looks.append(self.made)
@@ -101,10 +101,10 @@ class Unsynced(ABC, Generic[ChangeT]):
 
 
 class Inode(Unsynced["bytes | int"]):
-    """A file: a change is what was written, or the size that it was cut down to.
+    """A file. Each change is either appended data or a size that it was truncated to.
 
     Attributes:
-        content: its bytes as programs see them.
+        content: Its data as programs see it.
     """
 
     def __init__(self, content: bytes = b"") -> None:
@@ -114,55 +114,55 @@ class Inode(Unsynced["bytes | int"]):
 
     @property
     def durable(self) -> bytes:
-        """Its bytes as they are on the medium."""
+        """The file's data on the medium."""
         return bytes(self._durable)
 
     def write(self, data: bytes) -> None:
-        """Add bytes at the end."""
+        """Append data."""
         self.content += data
         self.pending.append(data)
 
     def cut(self, size: int) -> None:
-        """Cut it down."""
+        """Truncate the file to `size` bytes."""
         del self.content[size:]
         self.pending.append(size)
 
     def poison(self, until: int) -> None:
-        """A sync of the first `until` changes has failed: their bytes will never get there."""
+        """Zero the unsynced data of the first `until` changes, after a failed sync."""
         for at in range(max(0, until - self.synced)):
             change = self.pending[at]
             if not isinstance(change, int):
                 self.pending[at] = bytes(len(change))
 
     def apply(self, change: bytes | int) -> None:
-        """Bring a change to the medium."""
+        """Write a change to the medium."""
         if isinstance(change, int):
             del self._durable[change:]
         else:
             self._durable += change
 
     def weigh(self, change: bytes | int) -> int:
-        """A step for each byte; a cut is one."""
+        """Return one step per byte for a write, and one for a truncation."""
         return 1 if isinstance(change, int) else len(change)
 
     def apply_part(self, change: bytes | int, steps: int) -> None:
-        """Bring the first bytes of a write to the medium."""
+        """Write the first bytes of a write to the medium."""
         if not isinstance(change, int):
             self._durable += change[:steps]
 
     def forget(self) -> None:
-        """From now on it is what is on the medium."""
+        """Reset the contents to those on the medium."""
         self.content = bytearray(self._durable)
 
 
-# What was done to names: (target, source) is a rename, (path, inode) a new name, (path, None) one
-# taken away, (path, DIRECTORY) a new directory.
+# A directory operation: (target, source) renames, (path, inode) creates a file, (path, None)
+# deletes one, and (path, DIRECTORY) creates a directory.
 Naming = tuple[str, "str | Inode | None"]
 DIRECTORY = "/"
 
 
 class Names:
-    """A tree of names, flat: files by their path, and directories."""
+    """A flat representation of a directory tree: files by path, and the set of directories."""
 
     __slots__ = ("directories", "files")
 
@@ -171,7 +171,7 @@ class Names:
         self.directories: dict[str, None] = {}
 
     def apply(self, naming: Naming) -> None:
-        """Do to names what was done."""
+        """Apply a directory operation."""
         path, what = naming
         if what is None:
             self.files.pop(path, None)
@@ -184,14 +184,14 @@ class Names:
 
 
 class Tree(Unsynced[Naming]):
-    """The names of a file system: a change is something done to a name.
+    """A file system's directory tree, whose changes are directory operations.
 
     Args:
-        directories: that are there from the start.
+        directories: The directories that exist initially.
 
     Attributes:
-        seen: the names as programs see them.
-        kept: the names on the medium.
+        visible: The entries as programs see them.
+        durable: The entries on the medium.
     """
 
     def __init__(self, *directories: str) -> None:
@@ -202,22 +202,22 @@ class Tree(Unsynced[Naming]):
         self.kept.directories = dict.fromkeys(directories)
 
     def name(self, naming: Naming) -> None:
-        """Do something to a name."""
+        """Apply a directory operation to the visible tree, and queue it for the medium."""
         self.seen.apply(naming)
         self.pending.append(naming)
 
     def apply(self, change: Naming) -> None:
-        """Bring what was done to the medium."""
+        """Write a directory operation to the medium."""
         self.kept.apply(change)
 
     def weigh(self, change: Naming) -> int:
-        """A name is there or it is not."""
+        """Return 1, since directory operations are atomic."""
         return 1
 
     def apply_part(self, change: Naming, steps: int) -> None:
-        """Nothing is done to half a name."""
+        """Do nothing, since directory operations are atomic."""
 
     def forget(self) -> None:
-        """From now on the names are those on the medium."""
+        """Reset the visible entries to those on the medium."""
         self.seen.files = dict(self.kept.files)
         self.seen.directories = dict(self.kept.directories)

@@ -1,11 +1,11 @@
-"""The simulated network: hosts, addresses, links, listeners, and the way to a connection.
+"""The simulated network: hosts, addresses, links, listeners and connection setup.
 
-Hosts are known by name. By default they all have the address 127.0.0.1, told apart by port as on a
-reader's own machine, so that a lesson shows the same addresses in every world; the network
-remembers whose a port is, also while nobody listens on it, for a cut needs to know.
+Hosts are identified by name. By default they all have the address 127.0.0.1 and differ by port, as
+on a reader's own machine, so that a lesson shows the same addresses in every world. The network
+remembers which host owns a port even while nothing listens on it, because cuts depend on that.
 
-How a message crosses a link is in `link.py`, what a connection makes of it in `flow.py` and
-`transport.py`, how one begins in `dial.py` and `listeners.py`.
+`link.py` models message transit, `flow.py` and `transport.py` model TCP connections, and `dial.py`
+and `listeners.py` model connection setup.
 """
 
 from __future__ import annotations
@@ -35,9 +35,9 @@ if TYPE_CHECKING:
 Address = tuple[str, int]
 
 LOCALHOST = "127.0.0.1"
-# Where Linux's ip_local_port_range begins and ends.
+# Linux's default ip_local_port_range.
 EPHEMERAL_PORTS = range(32768, 61000)
-# What a host needs to reach itself.
+# The latency from a host to itself.
 LOOPBACK_SECONDS = 0.000_02
 _ANY_ADDRESS = ("", "0.0.0.0", "*")
 _ANY_ADDRESS_6 = ("::", "::1", "::0")
@@ -45,21 +45,21 @@ _FIRST_PROCESS_ID = 1000
 
 
 class Network:
-    """Hosts and what connects them."""
+    """The simulated hosts and the links between them."""
 
     def __init__(self, loop: SimLoop, seed: int | str, faults: Faults, journal: Journal) -> None:
         self.loop = loop
         self.faults = faults
         self.journal = journal
-        # A string seed is hashed by SHA-512, so it says the same in every interpreter.
+        # A string seed is hashed with SHA-512, so it is the same in every interpreter.
         self.random = Random(f"network/{seed}")
         self.hosts: dict[str, Host] = {}
         self.connections = 0
         self._links: dict[tuple[str, str], Link] = {}
         self._listeners: dict[Address, Listener] = {}
-        # Whose an address is, also while nobody listens there: a cut needs to know.
+        # The host that owns each address, even while nothing listens there; cuts depend on it.
         self._owners: dict[Address, Host] = {}
-        # Addresses that move, and where the program behind each listens on which host.
+        # Floating addresses, each with the address of the program behind it on each host.
         self._floating: dict[Address, tuple[Floating, dict[str, Address]]] = {}
         self._used_ports: dict[Address, None] = {}
         self._next_port = EPHEMERAL_PORTS.start
@@ -68,7 +68,7 @@ class Network:
     # -- hosts and processes -------------------------------------------------------------------
 
     def host(self, name: str, ip: str = LOCALHOST) -> Host:
-        """The host of that name; it joins the network when it is first asked for."""
+        """Return the host with this name, creating it on first use."""
         host = self.hosts.get(name)
         if host is None:
             host = self.hosts[name] = Host(name, ip)
@@ -78,7 +78,7 @@ class Network:
         return host
 
     def process(self, name: str) -> Process:
-        """The process that runs on a host; a new one if none does."""
+        """Return the process running on a host, starting a new one if there is none."""
         host = self.host(name)
         if host.process is None or host.process.state == "dead":
             host.up = True
@@ -87,32 +87,32 @@ class Network:
         return host.process
 
     def own(self, address: Address, name: str) -> None:
-        """Say whose an address is before anybody listens on it."""
+        """Assign an address to a host before anything listens on it."""
         self._owners[address] = self.host(name)
 
     def kill(self, name: str) -> None:
-        """`kill -9` of a host's process: its kernel closes the connections."""
+        """Kill a host's process like `kill -9`; its kernel closes the connections."""
         self._end(self._known(name), by_power=False)
 
     def crash(self, name: str) -> None:
-        """A host loses power: its connections vanish, and nobody tells the other side."""
+        """Cut a host's power; its connections disappear without notifying the peers."""
         host = self._known(name)
         host.up = False
         self._end(host, by_power=True)
 
     def boot(self, name: str) -> None:
-        """Power is back: the kernel answers again, and it knows no old connection."""
+        """Restore a host's power; its kernel responds again but knows no old connections."""
         self._known(name).up = True
 
     def pause(self, name: str) -> None:
-        """`SIGSTOP`: nothing of the process runs; its kernel goes on."""
+        """Suspend a host's process like `SIGSTOP`; its kernel keeps running."""
         process = self._known(name).process
         if process is not None and process.state == "running":
             process.state = "paused"
             process.held = True
 
     def resume(self, name: str) -> None:
-        """`SIGCONT`: what was held back runs now, and what came in meanwhile is read."""
+        """Resume a host's process like `SIGCONT`, running deferred events and pending reads."""
         process = self._known(name).process
         if process is None or process.state != "paused":
             return
@@ -122,7 +122,7 @@ class Network:
         self.loop.schedule(self.loop.now, self._catch_up, process)
 
     def set_clock(self, name: str, *, rate: float | None = None, jump: float = 0.0) -> None:
-        """Let a host's clock run at another rate from now on, or jump by some seconds."""
+        """Change the rate of a host's clock, or make it jump by some seconds."""
         if rate is not None and not 0 < rate < float("inf"):
             raise ValueError(f"a clock's rate is above 0 (1.0 is right), not {rate!r}")
         if not isfinite(jump):
@@ -131,7 +131,7 @@ class Network:
         self.loop.skewed = True
 
     def close(self) -> None:
-        """The end of the simulation: nothing is told to anybody."""
+        """End all processes without notifying their peers."""
         for host in self.hosts.values():
             if host.process is not None:
                 self._end(host, by_power=True)
@@ -139,7 +139,7 @@ class Network:
     # -- links ---------------------------------------------------------------------------------
 
     def link(self, source: Host, target: Host) -> Link:
-        """The link from one host to another."""
+        """Return the link from one host to another, creating it on first use."""
         link = self._links.get((source.name, target.name))
         if link is None:
             if source is target or OBSERVER in {source.name, target.name}:
@@ -150,7 +150,7 @@ class Network:
         return link
 
     def cut(self, source: str, target: str) -> None:
-        """Let nothing through from one host to the other, what is on its way included."""
+        """Block traffic from `source` to `target`, including data in flight."""
         link = self.link(self.host(source), self.host(target))
         link.is_cut = True
         link.cuts += 1
@@ -162,7 +162,7 @@ class Network:
         link.extra_jitter = jitter
 
     def drop(self, a: str, b: str) -> None:
-        """Lose what is on its way between two hosts; both ends of their connections hear of it."""
+        """Discard in-flight data between two hosts, and reset both ends of their connections."""
         near, far = self.host(a), self.host(b)
         for link in (self.link(near, far), self.link(far, near)):
             link.cuts += 1
@@ -174,16 +174,16 @@ class Network:
                         self.loop.schedule(self.loop.now, transport.peer.hear_reset, None)
 
     def heal(self) -> None:
-        """Undo every cut and delay. What was lost goes out when TCP sends it again."""
+        """Remove all cuts and delays. Lost data is delivered at TCP's next retransmission."""
         for link in self._links.values():
             link.heal()
 
     def heal_one(self, source: str, target: str) -> None:
-        """Undo the cut and the delay from one host to the other."""
+        """Remove the cut and the delay from `source` to `target`."""
         self.link(self.host(source), self.host(target)).heal()
 
     def send(self, source: str, target: str, data: bytes, arrived: Callable[[bytes], None]) -> None:
-        """Send a datagram, which nobody sends again if it is lost."""
+        """Send a datagram, which is not retransmitted if it is lost."""
         link, loop = self.link(self.host(source), self.host(target)), self.loop
         segment = Segment(source, target, 0, "datagram", data)
         segment.sent = loop.now
@@ -205,7 +205,7 @@ class Network:
     # -- addresses -----------------------------------------------------------------------------
 
     def resolve(self, name: str | None) -> str:
-        """The address of a host; raises socket.gaierror for a name that is none here."""
+        """Return a host's IP address; raise socket.gaierror for an unknown name."""
         if name in self.hosts:
             return self.hosts[name].ip
         if name is None or name == "localhost" or name in _ANY_ADDRESS:
@@ -224,7 +224,7 @@ class Network:
         backlog: int,
         start_serving: bool,
     ) -> SimServer:
-        """Listen as the current process; raises OSError for an address that cannot be had."""
+        """Listen as the current process; raise OSError if an address cannot be bound."""
         process = self._current()
         server = SimServer(self, self.loop)
         names = [hosts] if isinstance(hosts, str) or hosts is None else list(hosts)
@@ -241,7 +241,7 @@ class Network:
         return server
 
     def unlisten(self, listener: Listener) -> None:
-        """A listening socket is closed: whoever was not accepted yet is reset."""
+        """Close a listening socket, and reset the connections in its backlog."""
         listener.process.listeners.pop(listener, None)
         if self._listeners.get(listener.address) is listener:
             del self._listeners[listener.address]
@@ -250,33 +250,33 @@ class Network:
         listener.queue.clear()
 
     def listener(self, address: Address, host: Host) -> Listener | None:
-        """Who listens at an address, which may be a floating one that a host has."""
+        """Return the listener at an address, resolving a floating address on `host`, or None."""
         floating = self._floating.get(address)
         if floating is not None:
             address = floating[1].get(host.name, address)
         return self._listeners.get(address)
 
     def add_floating(self, floating: Floating, behind: dict[str, Address]) -> None:
-        """Add a floating address; `behind` says where its program listens on each host."""
+        """Add a floating address; `backends` maps each host to its program's listen address."""
         self._floating[floating.handle.host, floating.handle.port] = floating, behind
 
     def floating(self, address: Address) -> Floating | None:
-        """The floating address, if it is one."""
+        """Return the floating address at `address`, or None."""
         found = self._floating.get(address)
         return None if found is None else found[0]
 
     def holder(self, floating: Floating, source: Host) -> Host | None:
-        """The host that gets what another one sends to a floating address."""
+        """Return the host that receives what `source` sends to a floating address, or None."""
         name = floating.route(source.name, self.reaches, self.loop.now)
         return self.hosts[name] if name else None
 
     def reaches(self, source: str, target: str) -> bool:
-        """Whether messages get from one host to another, and back."""
+        """Return whether two hosts can reach each other in both directions."""
         near, far = self.host(source), self.host(target)
         return far.up and not (self.link(near, far).is_cut or self.link(far, near).is_cut)
 
     def release_port(self, address: Address) -> None:
-        """A connection's own end of an address is free again."""
+        """Release a connection's local port."""
         self._used_ports.pop(address, None)
 
     # -- connecting ----------------------------------------------------------------------------
@@ -284,12 +284,12 @@ class Network:
     async def connect(
         self, host: str, port: int, local_addr: tuple[str, int] | None = None
     ) -> SimTransport:
-        """A connection of the current process; its transport has no protocol yet.
+        """Connect as the current process, and return a transport that has no protocol yet.
 
         Raises:
-            ConnectionRefusedError: when nobody listens there.
-            TimeoutError: when nobody answered for 127 seconds.
-            socket.gaierror: when there is no such host.
+            ConnectionRefusedError: If nothing listens at the address.
+            TimeoutError: If there is no answer within 127 seconds.
+            socket.gaierror: If the host is unknown.
         """
         process = self._current()
         remote = (self.resolve(host), port)
@@ -304,7 +304,7 @@ class Network:
             raise
 
     def owner(self, address: Address, process: Process) -> Host:
-        """The host behind an address; a port that nobody ever had is the caller's own."""
+        """Return the host that owns an address; an unassigned port belongs to the caller's host."""
         owner = self._owners.get(address)
         if owner is not None:
             return owner

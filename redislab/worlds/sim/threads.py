@@ -15,7 +15,7 @@ _TWO_THREADS = (
     " a client that waits moves the clock for all. Use asyncio clients in `lab.run(...)`, or"
     f" `lab.after(...)`, to do things side by side. {THREADS_ADVICE}"
 )
-# Any thread may make or close a lab. Views are called in whichever thread the kernel chooses.
+# Any thread may create or close a lab. Views are called in whichever thread the kernel chooses.
 _LIFE_CYCLE = ("Lab.__init__", "Lab.__enter__", "Lab.close", "Scenario.play")
 _VIEWS = "redislab.views."
 # A warning points at the first caller outside these packages.
@@ -46,7 +46,7 @@ class OneThread:
         self._lock.release()
 
     def check(self) -> None:
-        """Raise RuntimeError if another thread holds it."""
+        """Raise RuntimeError if another thread holds the lock."""
         with self:
             pass
 

@@ -1,15 +1,15 @@
-"""The ends of a simulated TCP connection: asyncio transports with a kernel's socket behind them.
+"""The endpoints of a simulated TCP connection: asyncio transports backed by a kernel socket.
 
-`flow.py` carries bytes from one end's kernel to the other's. Here is what the two ends do with
-them, and how a connection begins and ends:
+`flow.py` carries bytes between the two kernels. This module implements the endpoints, and
+connection setup and teardown:
 
-- What does not fit into the receiver's window stays in the sender's write buffer, which pauses its
-  protocol at the high-water mark as in asyncio. A program that does not read fills the window.
-- A program that closes sends FIN, or RST if it had not read everything; so does the kernel of a
-  killed process. `abort()` sends RST. A host that loses power sends nothing. Whatever reaches a
-  closed socket is answered with RST.
-- A process that stands still (`hosts.py`) keeps its connections: its kernel takes bytes until the
-  window is full.
+- Data that does not fit in the receiver's window stays in the sender's write buffer, which pauses
+  its protocol at the high-water mark, as in asyncio. A program that does not read fills the window.
+- Closing sends FIN, or RST if there is unread data; the kernel of a killed process does the same.
+  `abort()` sends RST. A host that loses power sends nothing. Data that reaches a closed socket is
+  answered with RST.
+- A paused process (`hosts.py`) keeps its connections: its kernel accepts data until the window is
+  full.
 """
 
 from __future__ import annotations
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from redislab.worlds.sim.loop import SimLoop
     from redislab.worlds.sim.network import Address, Network
 
-# What a read hands to the program at once, as in asyncio.
+# The maximum size of one read, as in asyncio.
 READ_BYTES_MAX = 256 * 1024
 
 _FIN = object()
@@ -43,7 +43,7 @@ _BYTES = (bytes, bytearray, memoryview)
 def connect_pair(
     network: Network, process: Process, target: Host, local: Address, remote: Address
 ) -> SimTransport:
-    """The two ends of a new connection; the near one is returned, to be owned, the far one told."""
+    """Create both ends of a connection, notify the server's end and return the client's."""
     network.connections += 1
     number = network.connections
     near = SimTransport(network, process.host, local, remote)
@@ -61,7 +61,7 @@ class SimTransport(_FlowControlMixin):
     flow: Flow
     peer: SimTransport
     _loop: SimLoop
-    # asyncio's own bookkeeping of the write buffer's marks, which typeshed does not list.
+    # asyncio's flow control methods, which typeshed omits.
     _maybe_pause_protocol: Callable[[], None]
     _maybe_resume_protocol: Callable[[], None]
 
@@ -86,8 +86,8 @@ class SimTransport(_FlowControlMixin):
         self._inbox: deque[Any] = deque()
         self._paused = False
         self._eof_written = False
-        # The program has closed it (`_closing`), has been told that it is gone (`_lost`), and the
-        # kernel has no such socket any more (`_gone`).
+        # `_closing`: the program has closed it. `_lost`: the program has been notified that it is
+        # gone. `_gone`: the kernel has released the socket.
         self._closing = False
         self._lost = False
         self._gone = False
@@ -101,15 +101,15 @@ class SimTransport(_FlowControlMixin):
     # -- asyncio.Transport, for reading --------------------------------------------------------
 
     def is_reading(self) -> bool:
-        """Whether bytes are handed to the protocol as they come."""
+        """Return whether incoming data is delivered to the protocol."""
         return not self._paused and not self._closing
 
     def pause_reading(self) -> None:
-        """Leave what comes in the kernel, until the window is full and the writer has to wait."""
+        """Leave incoming data in the kernel; the sender blocks once the window is full."""
         self._paused = True
 
     def resume_reading(self) -> None:
-        """Read again, what has come in meanwhile first."""
+        """Resume reading, starting with the buffered data."""
         if self._paused:
             self._paused = False
             if self._inbox or self._error is not None:
@@ -139,7 +139,7 @@ class SimTransport(_FlowControlMixin):
         self._maybe_pause_protocol()
 
     def write_eof(self) -> None:
-        """Send FIN after what is buffered; reading goes on."""
+        """Send FIN after the buffered data; reading continues."""
         if self._eof_written or self._closing:
             return
         self._eof_written = True
@@ -147,21 +147,21 @@ class SimTransport(_FlowControlMixin):
             self.flow.send("fin", b"")
 
     def can_write_eof(self) -> bool:
-        """TCP closes each direction on its own."""
+        """Return True, since TCP supports half-close."""
         return True
 
     def get_write_buffer_size(self) -> int:
-        """Bytes that are written and that the kernel has not taken."""
+        """Return the number of written bytes that the kernel has not yet accepted."""
         return self._buffered
 
-    # -- asyncio.Transport, the end ------------------------------------------------------------
+    # -- asyncio.Transport, for closing -------------------------------------------------------
 
     def is_closing(self) -> bool:
-        """Whether the program has closed it, or has been told that it is closed."""
+        """Return whether the transport is closing or closed."""
         return self._closing
 
     def close(self) -> None:
-        """Read no more; close when what is buffered has been sent."""
+        """Stop reading, and close once the buffered data has been sent."""
         if self._closing:
             return
         self._closing = True
@@ -169,39 +169,39 @@ class SimTransport(_FlowControlMixin):
             self._finish(None)
 
     def abort(self) -> None:
-        """Close now, and break the connection: the other side gets RST."""
+        """Close immediately; the peer gets RST."""
         if not self._gone:
             self._finish(None, reset=True)
 
     def set_protocol(self, protocol: asyncio.BaseProtocol) -> None:
-        """Hand what comes from now on to another protocol."""
+        """Deliver further events to another protocol."""
         self._protocol = protocol
 
     def get_protocol(self) -> asyncio.BaseProtocol:
-        """The protocol that gets what comes."""
+        """Return the current protocol."""
         assert self._protocol is not None
         return self._protocol
 
-    # -- what the network and the kernel do ----------------------------------------------------
+    # -- called by the network and the kernel -------------------------------------------------
 
     @property
     def wants_window(self) -> bool:
-        """Whether bytes wait here for room in the window."""
+        """Whether buffered data is waiting for room in the window."""
         return bool(self._buffer)
 
     @property
     def is_gone_for_good(self) -> bool:
-        """Whether nobody is left to send anything again: reset, or the host lost its power."""
+        """Whether retransmission has ended, because of a reset or a power failure."""
         return self._gone and (self._error is not None or not self.host.up)
 
     def own(self, process: Process, context: Context) -> None:
-        """It belongs to a process, whose code runs in this context."""
+        """Assign the transport to a process, and set the context for its callbacks."""
         self._process = process
         self._context = context
         process.transports[self] = None
 
     def attach(self, protocol: asyncio.BaseProtocol) -> None:
-        """The client's side: connect() has returned, so the protocol begins."""
+        """Start the client's protocol, after connect() has returned."""
         self._protocol = protocol
         protocol.connection_made(self)
         if self._inbox or self._error is not None:
@@ -210,7 +210,7 @@ class SimTransport(_FlowControlMixin):
     def accept(
         self, context: Context, factory: Callable[[], asyncio.BaseProtocol], server: SimServer
     ) -> None:
-        """The server's side: the program takes it from the backlog."""
+        """Start the server's protocol, when the program accepts it from the backlog."""
         self._server = server
         server.attach()
         self._context = context
@@ -220,7 +220,7 @@ class SimTransport(_FlowControlMixin):
         self.drain()
 
     def arrived(self, segment: Segment) -> None:
-        """The kernel gets a segment: into the inbox, and on to the program if it reads."""
+        """Queue a received segment, and deliver it if the program is reading."""
         if segment.kind == "open":
             self._opened()
             return
@@ -232,7 +232,7 @@ class SimTransport(_FlowControlMixin):
         self.drain()
 
     def drain(self) -> None:
-        """Hand to the program what is in the kernel, as long as it runs and reads."""
+        """Deliver received data to the program, while it is running and reading."""
         inbox, process = self._inbox, self._process
         if self._protocol is None or process is None:
             return
@@ -252,7 +252,7 @@ class SimTransport(_FlowControlMixin):
             self._learn_error()
 
     def take(self) -> bytes:
-        """For a worker whose turn it is: read what has come; empty where nothing may be read."""
+        """Read the pending data on behalf of a worker; return b"" if nothing can be read."""
         inbox = self._inbox
         if not inbox or inbox[0] is _FIN or self._paused or self._closing:
             return b""
@@ -261,7 +261,7 @@ class SimTransport(_FlowControlMixin):
         return data
 
     def feed(self, data: bytes) -> int:
-        """For a worker that has done its work: let the program have it; how much it has written."""
+        """Deliver data on behalf of a worker, and return the number of bytes written in reply."""
         if self._closing or self._protocol is None:
             return 0
         before = self.flow.unread + self._buffered
@@ -269,7 +269,7 @@ class SimTransport(_FlowControlMixin):
         return max(self.flow.unread + self._buffered - before, 0)
 
     def window_opened(self) -> None:
-        """The kernel has room again: send what is buffered, and let the program go on."""
+        """Send buffered data after the window has opened, and resume the protocol's writing."""
         if self._gone:
             return
         self._send_buffered()
@@ -283,11 +283,11 @@ class SimTransport(_FlowControlMixin):
             self._finish(None)
 
     def hear_reset(self, _: object) -> None:
-        """RST: the connection is broken. The program learns it when it reads or writes."""
+        """Handle an RST. The program sees the error on its next read or write."""
         self.fail(errno.ECONNRESET)
 
     def fail(self, code: int) -> None:
-        """The kernel gives the connection up."""
+        """Fail the connection with an errno, and discard unsent data."""
         if self._gone or self._error is not None:
             return
         kinds = {errno.ECONNRESET: ConnectionResetError, errno.ETIMEDOUT: TimeoutError}
@@ -301,7 +301,7 @@ class SimTransport(_FlowControlMixin):
             self.drain()
 
     def vanish(self, *, reset: bool = False, silent: bool = False) -> None:
-        """The process is gone: its kernel closes the socket, or has no power to."""
+        """Close the socket of a dead process; with `silent` (power failure), send nothing."""
         if self._gone:
             return
         if silent:
@@ -313,10 +313,10 @@ class SimTransport(_FlowControlMixin):
         self._closing = self._lost = True
         self._protocol = None
 
-    # -- inside --------------------------------------------------------------------------------
+    # -- internals ----------------------------------------------------------------------------
 
     def _opened(self) -> None:
-        """The third step of the handshake: the listener has a connection, if it is still there."""
+        """Queue the connection on its listener, or reset it if the listener is gone."""
         listener = self.network.listener(self.local, self.host)
         if listener is None:
             self._gone = True
@@ -337,7 +337,7 @@ class SimTransport(_FlowControlMixin):
                 return
             piece = buffer.popleft()
             if len(piece) > room:
-                # A view, so that cutting up a long write does not copy its rest each time.
+                # A view, so that splitting a long write does not copy the remainder each time.
                 rest = memoryview(piece)
                 buffer.appendleft(rest[room:])
                 piece = rest[:room]
@@ -345,9 +345,9 @@ class SimTransport(_FlowControlMixin):
             flow.send("data", bytes(piece))
 
     def _call(self, callback: Callable[..., object], *args: Any) -> None:
-        """Run the program's code as code of its process, and survive what it raises.
+        """Run a callback in the process's context; if it raises, report that and abort.
 
-        Only events of the kernel come here: they are in no context that would be entered twice.
+        Only kernel events call this, so the context is never entered twice.
         """
         assert self._context is not None
         try:
@@ -373,7 +373,7 @@ class SimTransport(_FlowControlMixin):
             self._call(protocol.data_received, data)  # type: ignore[union-attr]
 
     def _gather(self, first: bytes) -> bytes:
-        """Several segments that wait are read at once, as recv() does."""
+        """Join queued segments into a single read, as recv() does."""
         pieces, size, inbox = [first], len(first), self._inbox
         while inbox and inbox[0] is not _FIN and size + len(inbox[0]) <= READ_BYTES_MAX:
             pieces.append(inbox.popleft())
@@ -388,12 +388,12 @@ class SimTransport(_FlowControlMixin):
             self.close()
 
     def _learn_error(self) -> None:
-        """The program finds out that the connection is broken."""
+        """Report the connection's error to the program."""
         if not self._lost:
             self._finish(self._error)
 
     def _finish(self, failure: OSError | None, *, reset: bool = False) -> None:
-        """Tell the protocol, in an event of its own, and close the socket."""
+        """Schedule `connection_lost` as a separate event, which then closes the socket."""
         self._closing = True
         self._buffer.clear()
         self._buffered = 0
@@ -411,7 +411,7 @@ class SimTransport(_FlowControlMixin):
             self._protocol = None
 
     def _release(self, *, reset: bool = False) -> None:
-        """The kernel closes the socket: FIN, or RST if bytes were not read."""
+        """Close the kernel socket, sending FIN, or RST if there is unread data."""
         if self._gone:
             return
         self._gone = True
@@ -431,7 +431,7 @@ class SimTransport(_FlowControlMixin):
 
 
 class SimSocket:
-    """As much of a socket as programs ask a transport for."""
+    """The subset of the socket interface that programs use through a transport."""
 
     def __init__(self, local: Address, remote: Address) -> None:
         self._local = local
@@ -442,28 +442,28 @@ class SimSocket:
         self.proto = 6
 
     def getsockname(self) -> Address:
-        """This side's address."""
+        """Return the local address."""
         return self._local
 
     def getpeername(self) -> Address:
-        """The other side's address."""
+        """Return the peer's address."""
         return self._remote
 
     def setsockopt(self, level: int, option: int, value: int | bytes) -> None:
-        """Remembered; the network has neither Nagle's delay nor keep-alive probes to turn off."""
+        """Store an option without effect; the network has no Nagle delay or keepalive probes."""
         self._options[level, option] = value
 
     def getsockopt(self, level: int, option: int) -> int | bytes:
-        """What was set, or 0."""
+        """Return a stored option, or 0."""
         return self._options.get((level, option), 0)
 
     def fileno(self) -> int:
-        """It has none."""
+        """Return -1, since there is no file descriptor."""
         return -1
 
 
 def _fill(protocol: asyncio.BufferedProtocol, data: bytes) -> None:
-    """Hand bytes to a protocol that brings its own buffers."""
+    """Deliver data to a `BufferedProtocol` through its own buffers."""
     view = memoryview(data)
     while view:
         buffer = memoryview(protocol.get_buffer(len(view)))

@@ -1,4 +1,4 @@
-"""Who waits for what: the text of a deadlock, for the person who has to find it."""
+"""Deadlock detection and reports: which simulated tasks are waiting, and for what."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ _ASYNCIO = str(Path(asyncio.__file__).parent)
 
 
 def who_waits(loop: SimLoop, reason: str) -> str:
-    """Name each task that is not done, its host, where it stands, and what it waits on."""
+    """Return a report of each unfinished task: its host, its location and what it awaits."""
     waiting = [(task, owner) for task, owner in loop._task_processes.items() if not task.done()]
     lines = [f"deadlock at {loop.now:.6f} s: {reason}, and these wait:"]
     for task, owner in waiting[:TASKS_MAX]:
@@ -34,9 +34,9 @@ def who_waits(loop: SimLoop, reason: str) -> str:
 
 
 def user_code_can_run(loop: SimLoop) -> bool:
-    """Whether any of the user's code is still to run, apart from tasks stuck on a lock.
+    """Return whether any user code can still run, apart from tasks stuck on a lock.
 
-    That is an action of `lab.after`, a task of the user's, or a timeout that would end the wait.
+    That means a `lab.after` action, a user task, or a timeout that would end the wait.
     """
     if loop._put_off or any(callback == loop._stand_still for *_, callback, _ in loop._timers):
         return True
@@ -52,15 +52,15 @@ def user_code_can_run(loop: SimLoop) -> bool:
 
 
 def _is_ours(task: asyncio.Task[Any]) -> bool:
-    """Whether a task runs a node or one of the lab's own clients."""
+    """Return whether a task runs a node or one of the lab's own clients."""
     frame: FrameType | None = getattr(task.get_coro(), "cr_frame", None)
-    if frame is None or frame.f_code.co_name == "_within":  # which awaits the user's coroutine
+    if frame is None or frame.f_code.co_name == "_within":  # it awaits user code
         return False
     return str(frame.f_globals.get("__name__")).startswith("redislab.")
 
 
 def _is_users(timer: Any) -> bool:
-    """Whether a timer was set on the host "client" for anything but the end of a sleep."""
+    """Return whether a timer belongs to the host "client" and is not a plain sleep."""
     if timer is None or timer._cancelled:
         return False
     process = timer._context.get(CURRENT)
@@ -69,7 +69,7 @@ def _is_users(timer: Any) -> bool:
 
 
 def _describe(task: asyncio.Task[Any]) -> str:
-    """The chain of coroutines that await each other, the line, and what the last one awaits."""
+    """Describe a task's await chain, its current line and what it is blocked on."""
     names: list[str] = []
     place = ""
     awaited: Any = task.get_coro()

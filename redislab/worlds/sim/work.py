@@ -1,16 +1,15 @@
-"""What a node's work costs, for simulations in which a server can be busy.
+"""A CPU cost model for simulations in which a server can be busy.
 
-By default a command takes no virtual time, so no simulated server is ever slow. With `Work`, a
-node has what Redis has: one thread. It takes the connections that have sent something in the order
-in which their bytes came, reads one, runs the commands in it, answers, and turns to the next one.
-While it is at it, the others wait.
+By default a command takes no virtual time, so a simulated server is never slow. With `Work`, a node
+has a single thread, like Redis. It serves connections in the order in which their data arrived: it
+reads one, runs its commands, replies and moves on to the next, while the others wait.
 
-The figures are assumptions and not measurements, and whoever shows a result must say so. Those
-given here are chosen so that a load of GETs comes out as in a course's two runs of redis-benchmark
-on a small machine: 52,110 a second with values of 3 bytes, 42,955 with values of 2,048. The course
-measured no pipeline, so what part of a request is the read and what part the command is a guess.
+The costs are assumptions, not measurements, and any published result must say so. The defaults are
+tuned so that a GET load matches a course's two redis-benchmark runs on a small machine: 52,110
+requests per second with 3-byte values, and 42,955 with 2,048-byte values. The course did not
+measure pipelining, so the split between read cost and command cost is a guess.
 
-Timers of the node (its cron) cost nothing and are not held up.
+A node's timers (its cron) cost nothing and are not delayed.
 """
 
 from __future__ import annotations
@@ -26,15 +25,14 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True, kw_only=True)
 class Work:
-    """What it costs a node to serve, in virtual seconds.
+    """The CPU cost of serving requests, in virtual seconds.
 
     Attributes:
-        read_seconds: for each time that it reads from a connection and answers: waking up, and the
-            system calls.
-        command_seconds: for each command.
-        byte_seconds: for each byte in and out.
+        read_seconds: The cost per read and reply on a connection: the wakeup and the system calls.
+        command_seconds: The cost per command.
+        byte_seconds: The cost per byte received or sent.
 
-    Raises ValueError for a negative figure.
+    Raises ValueError for a negative cost.
     """
 
     read_seconds: float = 17.9e-6
@@ -47,7 +45,7 @@ class Work:
                 raise ValueError(f"{option.name} cannot be negative: {getattr(self, option.name)}")
 
     def before(self, data: bytes) -> float:
-        """The cost of reading `data` and of running the commands in it."""
+        """Return the cost of reading `data` and running the commands in it."""
         return (
             self.read_seconds
             + self.command_seconds * commands_in(data)
@@ -55,19 +53,19 @@ class Work:
         )
 
     def after(self, written: int) -> float:
-        """The cost of the bytes that were answered."""
+        """Return the cost of writing `written` bytes of replies."""
         return self.byte_seconds * written
 
 
 def commands_in(data: bytes) -> int:
-    """How many commands a read holds: arrays that begin a line, or lines; at least one."""
+    """Estimate the number of RESP arrays or inline commands in a read; at least one."""
     if data[:1] == b"*":
         return data.count(b"\r\n*") + 1
     return max(data.count(b"\n"), 1)
 
 
 class Worker:
-    """The one thread of a process: who waits for it, and whom it serves."""
+    """The single thread of a simulated process, with its queue of readable connections."""
 
     __slots__ = ("_held_back", "_loop", "_process", "_waiting", "_work", "busy")
 
@@ -75,19 +73,19 @@ class Worker:
         self._work = work
         self._process = process
         self._loop = loop
-        # A dict where an ordered set is meant.
+        # A dict used as an ordered set.
         self._waiting: dict[SimTransport, None] = {}
         self._held_back: tuple[SimTransport, bytes] | None = None
         self.busy = False
 
     def ask(self, transport: SimTransport) -> None:
-        """A connection has something to read: its turn comes."""
+        """Queue a connection that has data to read."""
         self._waiting.setdefault(transport)
         if not self.busy:
             self._next()
 
     def resume(self) -> None:
-        """The process goes on after it stood still."""
+        """Finish the request that was in progress when the process was paused."""
         if self._held_back is not None:
             served, self._held_back = self._held_back, None
             self._answer(served)
@@ -112,7 +110,7 @@ class Worker:
             return
         transport, data = served
         written = transport.feed(data)
-        transport.drain()  # what has come meanwhile waits at the end of the line
+        transport.drain()  # data that arrived meanwhile goes to the back of the queue
         self._loop.schedule(self._loop.now + self._work.after(written), self._free, None)
 
     def _free(self, _: object) -> None:

@@ -1,7 +1,7 @@
 """The `sim` world: nodes on the deterministic loop, with virtual time and a simulated network.
 
-Nothing runs while nobody waits: time passes when a client waits for a reply, in `run`, in
-`run_for`, and nowhere else. The same seed gives the same history, byte for byte.
+The simulation only runs while a caller waits: time passes when a client waits for a reply, in `run`
+and in `run_for`. The same seed gives the same history, byte for byte.
 """
 
 from __future__ import annotations
@@ -72,14 +72,14 @@ T = TypeVar("T")
 EPOCH = 1_735_689_600.0
 FIRST_PORTS = {"redis": 6379, "sentinel": 26379, "proxy": 22121}
 FLOATING_PORT = 22100
-# A node's timers go off this many times as often, and each one costs real time.
+# A node's timers fire more often by the same factor, and each one costs real time.
 MAX_CLOCK_RATE = 10_000
 DATA_DIRECTORY = "/data"
 PROGRAM_DIRECTORY = "/usr/local/bin"
 
 
 class _SimNode:
-    """A node: what it should be, and what runs now."""
+    """A simulated node: its spec, disk, log and current instance."""
 
     def __init__(self, spec: NodeSpec, handle: NodeHandle, disk: SimDisk) -> None:
         self.spec = spec
@@ -90,26 +90,26 @@ class _SimNode:
         self.running: Runnable | None = None
         self.state: State = "stopped"
         self.log = LogLines()
-        # What it does once it goes on; a loop holds its tasks by weak references only.
+        # The reload task started on resume; a loop holds only weak references to its tasks.
         self.task: asyncio.Task[bool] | None = None
 
 
 class SimWorld(CommonWorld[_SimNode]):
-    """Nodes in virtual time.
+    """The world that runs redislab nodes in virtual time.
 
     Args:
-        seed: of everything that is left to chance.
-        faults: what the network does to messages.
-        work: what serving costs a node; None is nothing, so that no node is ever busy.
-        messages_max: how many messages the journal keeps; None is all.
-        bytes_max: how many bytes of messages it keeps; None is all.
-        patience_seconds: virtual seconds that a call without a timeout waits before it is taken
-            for a deadlock.
-        make_node: makes every node, for tests; see `nodes.py`.
+        seed: The seed for all randomness.
+        faults: The network's fault settings.
+        work: The CPU cost of serving requests; with None, nodes are never busy.
+        messages_max: The number of messages that the journal keeps; None keeps all.
+        bytes_max: The total size of the messages that it keeps; None keeps all.
+        patience_seconds: The virtual seconds after which a call without a timeout is treated as a
+            deadlock.
+        make_node: A factory for all nodes, for tests; see `nodes.py`.
 
     Attributes:
-        began_at: when the world began, in seconds since the epoch: always the same moment.
-        log_watchers: told of each line of a node's log as it is written, with the node's name.
+        began_at: The world's start time in seconds since the epoch, which is always the same.
+        log_watchers: Called with the node's name and each log line as it is written.
     """
 
     name = "sim"
@@ -174,22 +174,22 @@ class SimWorld(CommonWorld[_SimNode]):
         return handle
 
     def state(self, name: str) -> State:
-        """How a node is."""
+        """Return a node's state."""
         return self._node(name).state
 
     def kill(self, name: str) -> None:
-        """`kill -9`."""
+        """Kill a node like `kill -9`."""
         self.loop.one_thread.check()
         node = self._node(name)
         self.network.kill(name)
         self._ended(node, "killed", "kill")
 
     def power_off(self, name: str, kept: float | None = None) -> None:
-        """The node's host loses power: nobody is told, its connections just fall silent.
+        """Cut the power of a node's host. Its connections go silent without notifying peers.
 
         Args:
-            name: of the host.
-            kept: the share of what was not synced that its disk has all the same; see
+            name: The host name.
+            kept: The fraction of unsynced data that reached the disk anyway; see
                 `SimDisk.lose_power`.
         """
         node = self._node(name)
@@ -200,9 +200,9 @@ class SimWorld(CommonWorld[_SimNode]):
         node.disk.lose_power(kept)
 
     def restart(self, name: str, *, wipe: bool = False) -> None:
-        """Start a node again, at the same address, on the disk that it left, unless wiped."""
+        """Restart a node at the same address, with its existing disk unless `wipe` is set."""
         node = self._node(name)
-        self.loop.check_idle()  # before anything is done to it
+        self.loop.check_idle()  # before changing anything
         if node.state in {"running", "paused"}:
             self.kill(name)
         if wipe:
@@ -213,7 +213,7 @@ class SimWorld(CommonWorld[_SimNode]):
         self._launch(node)
 
     def pause(self, name: str) -> None:
-        """`SIGSTOP`."""
+        """Suspend a node like `SIGSTOP`."""
         node = self._node(name)
         if node.state == "running":
             self.network.pause(name)
@@ -221,7 +221,7 @@ class SimWorld(CommonWorld[_SimNode]):
             self._journal.event(name, "pause")
 
     def resume(self, name: str) -> None:
-        """`SIGCONT`."""
+        """Resume a node like `SIGCONT`."""
         node = self._node(name)
         if node.state == "paused":
             node.state = "running"
@@ -229,7 +229,7 @@ class SimWorld(CommonWorld[_SimNode]):
             self.network.resume(name)
 
     def drift(self, name: str, rate: float) -> None:
-        """Let a host's clock run `rate` times as fast as the true one."""
+        """Make a host's clock run `rate` times as fast as true time."""
         self._check_hosts(name)
         if rate > MAX_CLOCK_RATE:
             raise ValueError(f"a clock's rate is at most {MAX_CLOCK_RATE:,}, not {rate!r}")
@@ -237,7 +237,7 @@ class SimWorld(CommonWorld[_SimNode]):
         self._journal.event(name, "drift", f"clock runs at {rate:g}")
 
     def jump(self, name: str, seconds: float) -> None:
-        """Let a host's clock jump ahead (or back, below zero) by some seconds."""
+        """Make a host's clock jump ahead by `seconds`, or back if negative."""
         self._check_hosts(name)
         in_cluster = name in self._nodes and has_bus(self._nodes[name].spec)
         add_jump(self.network.host(name).clock.jumped, seconds, in_cluster=in_cluster)
@@ -245,32 +245,32 @@ class SimWorld(CommonWorld[_SimNode]):
         self._journal.event(name, "jump", f"clock jumps by {seconds:g} s")
 
     def log(self, name: str) -> str:
-        """The text of a node's log."""
+        """Return the text of a node's log."""
         return self._node(name).log.text()
 
     def log_lines(self, name: str, since: int = 0) -> list[LogLine]:
-        """The lines of a node's log but the first `since`."""
+        """Return a node's log lines, skipping the first `since`."""
         return self._node(name).log.lines(since)
 
     def running(self, name: str) -> Any:
-        """The node itself, for who looks past the protocol; None while it does not run."""
+        """Return the node object for white-box inspection, or None if it is not running."""
         return self._node(name).running
 
     def direct(self, name: str) -> Address:
-        """Where a node listens."""
+        """Return the address that a node listens on."""
         handle = self._node(name).handle
         return handle.host, handle.port
 
     def provide(self, name: str, call: Call) -> str:
-        """Provide a program for nodes that run programs."""
+        """Register a function as a script that nodes can run, and return its path."""
         path = f"{PROGRAM_DIRECTORY}/{name}"
         self._provided.calls[path] = call
         return path
 
-    # -- addresses that move -------------------------------------------------------------------
+    # -- floating addresses -------------------------------------------------------------------
 
     def announce(self, name: str, node: str) -> None:
-        """Let a host that has a floating address tell all others."""
+        """Send gratuitous ARP for a floating address from a node's host."""
         hearers = [each for each in self.network.hosts if self.network.reaches(node, each)]
         self._floating[name].announce(node, hearers, self.now)
 
@@ -288,11 +288,11 @@ class SimWorld(CommonWorld[_SimNode]):
     # -- disks ---------------------------------------------------------------------------------
 
     def disk(self, name: str) -> SimDisk:
-        """A node's disk."""
+        """Return a node's simulated disk."""
         return self._node(name).disk
 
     def files(self, name: str) -> dict[str, bytes]:
-        """The files in a node's `dir` and below, as programs see them."""
+        """Return the files under a node's `dir` as programs see them, by relative path."""
         node = self._node(name)
         root = f"{node.disk.directory}/"
         return {
@@ -302,7 +302,7 @@ class SimWorld(CommonWorld[_SimNode]):
         }
 
     def put_files(self, name: str, files: Mapping[str, bytes]) -> None:
-        """Lay files into a node's `dir`."""
+        """Write files into a node's `dir`."""
         disk = self._node(name).disk
         disk.put({f"{disk.directory}/{path}": data for path, data in files.items()})
 
@@ -311,11 +311,11 @@ class SimWorld(CommonWorld[_SimNode]):
     def run(self, coroutine: Coroutine[Any, Any, T], timeout: float | None = None) -> T:
         """Run a coroutine in virtual time and return its result.
 
-        Raises:
-            TimeoutError: when it is not done within `timeout` virtual seconds.
-            DeadlockError: when it can never be done.
+        The coroutine is canceled if it does not finish or the run is interrupted.
 
-        It is cancelled when it does not end, or when an interrupt ends the run.
+        Raises:
+            TimeoutError: If it does not finish within `timeout` virtual seconds.
+            DeadlockError: If it can never finish.
         """
         if timeout is not None:
             coroutine = _within(coroutine, timeout)
@@ -326,26 +326,26 @@ class SimWorld(CommonWorld[_SimNode]):
         self.loop.one_thread.note_use()
 
     def check_idle(self) -> None:
-        """Raises RuntimeError while the simulation runs."""
+        """Raise RuntimeError if the simulation is running."""
         self.loop.check_idle()
 
     def run_for(self, seconds: float) -> None:
-        """Let that much virtual time pass."""
+        """Advance virtual time by `seconds`."""
         with self.loop.one_thread:
             self.loop.run_for(check_span(seconds))
 
     def run_until(self, moment: float) -> None:
-        """Let virtual time pass up to exactly this moment."""
+        """Advance virtual time to exactly `moment`."""
         check_span(moment - self.now)
         with self.loop.one_thread:
             self.loop.run_until(moment)
 
     def put_off(self, seconds: float, action: Callable[[], object]) -> None:
-        """Do something after so much virtual time, while whatever lets it pass stands still."""
+        """Call `action` after `seconds` of virtual time, suspending the current run meanwhile."""
         self.loop.put_off(check_span(seconds), action)
 
     def close(self) -> None:
-        """Drop everything."""
+        """Close all clients and stop the simulation."""
         if self.loop.is_closed():
             return
         with contextlib.suppress(Exception):
@@ -356,7 +356,7 @@ class SimWorld(CommonWorld[_SimNode]):
             if node.state in {"running", "paused"}:
                 node.state = "stopped"
 
-    # -- inside --------------------------------------------------------------------------------
+    # -- internals ----------------------------------------------------------------------------
 
     def _launch(self, node: _SimNode) -> None:
         name = node.handle.name
@@ -408,7 +408,7 @@ class SimWorld(CommonWorld[_SimNode]):
         )
 
     def _watch(self, node: _SimNode, running: Runnable) -> None:
-        """Notice when a node stops by itself, as SHUTDOWN makes it."""
+        """Detect when a node stops on its own, as after SHUTDOWN."""
         stopped = getattr(running, "stopped", None)
         if stopped is None:
             return
@@ -416,7 +416,7 @@ class SimWorld(CommonWorld[_SimNode]):
 
         async def wait() -> None:
             await stopped.wait()
-            # What the node sent last goes out first; then its process ends.
+            # Let the node's last messages go out before its process ends.
             self.loop.schedule(self.loop.now, over, None)
 
         def over(_: object) -> None:
@@ -444,9 +444,10 @@ class SimWorld(CommonWorld[_SimNode]):
             try:
                 return self.loop.run_until_complete(task)
             except BaseException:
-                # An interrupt, or it waits for what never comes: it goes no further when time does.
+                # On an interrupt or deadlock, cancel the task so that it does not continue in a
+                # later run.
                 if not task.cancel() and not task.cancelled():
-                    task.exception()  # asyncio would complain that nobody has asked for it
+                    task.exception()  # retrieve it, or asyncio would log a warning
                 raise
 
     def _driver(self, at: str) -> Driver:
@@ -471,7 +472,7 @@ class SimWorld(CommonWorld[_SimNode]):
             note=lambda text: self._journal.event(name, "disk", text),
         )
 
-    # -- what `CommonWorld` asks -----------------------------------------------------------------
+    # -- implementation of `CommonWorld` ------------------------------------------------------
 
     def _check_reload(self, node: _SimNode, spec: NodeSpec) -> None:
         check_reload(spec, node.handle, self.direct(node.handle.name))
@@ -492,7 +493,7 @@ class SimWorld(CommonWorld[_SimNode]):
             return
 
         def later() -> None:
-            # What the file says by then: of several signals that wait one is left.
+            # Use the configuration current at resume time, since pending signals coalesce.
             node.task = self.loop.create_task(reading())
 
         self.loop.call_soon(later, context=process.context.copy())
@@ -516,20 +517,20 @@ class SimWorld(CommonWorld[_SimNode]):
         self.network.heal_one(source, target)
 
     def connections(self, at: str, options: dict[str, Any]) -> type[redis.Connection]:
-        """The class of a blocking client's connections on a host; puts in options."""
+        """Return the blocking connection class for a host, and add defaults to `options`."""
         return blocking_connections(self._driver(at), options)
 
     def async_connections(self, at: str, options: dict[str, Any]) -> type[redis.asyncio.Connection]:
-        """The same for an asyncio client."""
+        """Return the asyncio connection class for a host, and add defaults to `options`."""
         return asyncio_connections(self._driver(at), options, elsewhere=at != CLIENT)
 
 
 def _directives(node: _SimNode) -> Directives:
-    """The node's directives: the spec's, with the address that it really has."""
+    """Return the node's directives: those of its spec, plus its actual address."""
     config = directives(node.spec)
     config["port"] = str(node.handle.port)
     config.setdefault("bind", node.handle.host)
-    config.pop("dir", None)  # it names a place on the simulated disk, where the node is already
+    config.pop("dir", None)  # the node already runs in that directory of the simulated disk
     return config
 
 
