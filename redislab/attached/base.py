@@ -403,7 +403,7 @@ class AttachedLab:
 
     def benchmark(self, *_words: str, **_options: Any) -> NoReturn:
         """Raise WorldError: it would write keys that are not the lab's own. Use `measure`."""
-        raise WorldError("a benchmark leaves keys behind that nobody knows: use lab.measure")
+        raise WorldError("a benchmark would leave untracked keys behind: use lab.measure")
 
 
 def _may_write(test: str | Sequence[str | bytes]) -> bool:

@@ -378,7 +378,7 @@ class SentinelFinder(Finder):
             if not names:
                 raise LookupError("the Sentinels watch no master")
             raise LookupError(
-                f"the Sentinels watch {which}: say service=..., there are {', '.join(names)}"
+                f"the Sentinels watch {which}: pass service=..., there are {', '.join(names)}"
             )
         return watched[names.index(self.service)]
 

@@ -179,7 +179,7 @@ def _explain(failure: Exception, access: Access) -> str:
             return "asks for a password: give one in the address, redis://user:password@host:port"
         return "does not accept this user name and password"
     if isinstance(failure, NoPermissionError):
-        return f"does not let this user look ({text}): it needs +ping and +info"
+        return f"denies access to this user ({text}): it needs +ping and +info"
     if isinstance(failure, redis.ResponseError):
         return f"refuses a command that the lab needs: {text}"
     if "mismatch" in text and "CERTIFICATE_VERIFY_FAILED" in text:
@@ -189,5 +189,5 @@ def _explain(failure: Exception, access: Access) -> str:
     if access.tls is not None and "WRONG_VERSION" in text:
         return "does not speak TLS there: begin the address with redis://"
     if access.tls is None and ("closed" in text or "reset" in text):
-        return "hangs up on a plain connection: does it want TLS? Then say rediss://"
+        return "hangs up on a plain connection: does it want TLS? Then use rediss://"
     return f"does not answer: {text or type(failure).__name__}"

@@ -80,7 +80,7 @@ class Watcher:
             topology = await finder.look()
         except NoPermissionError as failure:
             raise ConnectionError(
-                f"the Sentinels do not let this user look ({failure}): it needs {SENTINEL_RIGHTS}"
+                f"the Sentinels deny access to this user ({failure}): it needs {SENTINEL_RIGHTS}"
             ) from None
         except redis.RedisError as failure:
             raise ConnectionError(f"cannot list the servers: {failure}") from None

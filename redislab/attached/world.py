@@ -90,7 +90,7 @@ class OutsideWorld(RealWorld):
     def hear(self, name: str, text: str) -> None:
         """Record an event that a Sentinel has published."""
         node = self._nodes[name]
-        assert isinstance(node, OutsideNode), "there are no others"
+        assert isinstance(node, OutsideNode), "an attached world has only external nodes"
         node.heard.append(LogLine(self.now, f"0:X - # {text}"))
 
     @property

@@ -22,65 +22,65 @@ MAX_PAYLOAD = 1024 * 1024 * 1024
 HELP = """\
 Usage: redislab benchmark [OPTIONS] [COMMAND ARGS...]
 
-Measures how fast a Redis answers: many connections, each sending its next request when the
-reply to the last one has come. Without a command, a suite of default tests runs.
+Measures a Redis server's performance. Each connection sends its next request after the
+reply to the previous one. Without a command, a suite of default tests runs.
 
-Where to:
+Connection:
  -h <hostname>        Server host (default 127.0.0.1)
  -p <port>            Server port (default 6379)
  -s <socket>          Unix socket of the server, instead of host and port
  -a <password>        Password
  --user <username>    User name that goes with -a
- -u <uri>             All of it in one: redis://user:password@host:port/db (rediss:// for TLS)
+ -u <uri>             Server URI: redis://user:password@host:port/db (rediss:// for TLS)
  --dbnum <db>         Database to SELECT (default 0)
- -3                   Speak RESP3
- --cluster            Spread the load over the masters of a cluster. In a command of your own the
-                      key has to hold "{tag}"
+ -3                   Use RESP3
+ --cluster            Spread the load over the masters of a cluster. In a custom command, the
+                      key must contain "{tag}"
  --enable-tracking    Send CLIENT TRACKING on first
 
-How much:
- -c <clients>         Connections at once (default 50)
- -n <requests>        Requests in all (default 100000)
- -d <size>            Bytes of a value (default 3)
+Load:
+ -c <clients>         Parallel connections (default 50)
+ -n <requests>        Total requests (default 100000)
+ -d <size>            Value size in bytes (default 3)
  -r <keyspacelen>     Random keys, members and scores: __rand_int__ becomes a number of 12 digits
                       below this, a new one each time. Without -r all requests use one key
- -P <numreq>          Send so many requests at a time (pipelining; default 1)
+ -P <numreq>          Pipeline this many requests (default 1)
  -k <boolean>         1 keeps connections (default), 0 opens a new one for each request
- --threads <num>      Share the load among so many processes
+ --threads <num>      Split the load among this many processes
  -t <tests>           Only these default tests, separated by commas: ping, set, get, incr, lpush,
                       rpush, lpop, rpop, sadd, hset, spop, zadd, zpopmin, lrange, lrange_100,
                       lrange_300, lrange_500, lrange_600, mset
  -x                   Take the command's last argument from standard input
- -l                   Loop: run the tests again and again
+ -l                   Loop: run the tests forever
  -I                   Idle: open the connections and wait
 
-What to print:
- -q                   One line a test
+Output:
+ -q                   Quiet: one line per test
  --csv                Comma-separated values
  --precision <num>    Significant digits of latencies, 1 to 4 (default 3)
  --help, --version
 
 TLS:
- --tls                Secure the connections
- --sni <host>         Server name to ask for
+ --tls                Connect with TLS
+ --sni <host>         Server name indication
  --cacert <file>      Certificate authority to trust;  --cacertdir <dir>  a folder of them
  --insecure           Do not check the certificate
  --cert <file>        Certificate of this client;  --key <file>  its key
  --tls-ciphers <list> Ciphers up to TLS 1.2
 
-What redis-benchmark does not have:
- --rate <per second>  Open loop: requests fall due at this rate whether or not the server keeps up,
+Options that redis-benchmark does not have:
+ --rate <per second>  Open loop: requests arrive at this rate whether or not the server keeps up,
                       and latency counts from the moment a request was due. Without this a server
                       that stalls also stalls the load, and most of the stall is never measured
                       (coordinated omission)
  --arrivals <how>     With --rate: poisson (default) or uniform
- --duration <seconds> Run each test for so long; alone it lifts the limit of -n
+ --duration <seconds> Run each test for this long; without -n, requests are unlimited
  --seed <num>         Seed of random keys and arrivals (default 1)
- --keep-going         Count errors by kind and open lost connections again, instead of stopping
+ --keep-going         Count errors by kind and reopen lost connections, instead of stopping
  --report <form>      7.0 (default), or 4.0: the report of Redis 4, "95.32% <= 1 milliseconds"
- --json               One line of JSON a test, with windows, percentiles and the whole histogram
+ --json               One line of JSON per test, with windows, percentiles and the whole histogram
 
-Try:
+Examples:
  redislab benchmark -t set,get -n 100000             the classic measurement
  redislab benchmark -t get -c 100 -d 2048 -q         a larger payload, more clients
  redislab benchmark -t set -P 16 -r 100000           pipelining, over 100000 keys

@@ -61,7 +61,7 @@ def make_world(name: str, *, seed: int = 0, **options: Any) -> World:
     strangers = [option for option in options if option not in known]
     if strangers:
         raise TypeError(
-            f"there is no option {', '.join(strangers)} here; beside what a lab itself takes, the"
+            f"there is no option {', '.join(strangers)} here; besides the lab's own options, the"
             f" world {name!r} has {', '.join(known)}"
         )
     world: World = kind(seed=seed, **options)

@@ -26,7 +26,7 @@ class Origin:
         if not self.is_here:
             raise RuntimeError(
                 f"this lab belongs to process {self._process}, from which this one was forked:"
-                " make a lab of its own here, or ask its servers with a client of your own"
+                " create a new lab here, or connect to its servers with your own client"
             )
 
     def end(self, action: Callable[[], object]) -> None:

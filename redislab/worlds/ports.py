@@ -119,7 +119,9 @@ class Walk:
                 self._guards.append(guard)
                 return
         if is_exhausted:
-            raise OSError(errno.EADDRINUSE, "all ports for servers are in use, or others have them")
+            raise OSError(
+                errno.EADDRINUSE, "all ports for servers are in use, or claimed by other processes"
+            )
         self._at = 0
 
 

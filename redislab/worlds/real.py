@@ -423,7 +423,7 @@ class RealWorld(CommonWorld[RealNode]):
         """Raise WorldError: only the simulation has simulated disks."""
         raise WorldError(
             f"the files of {name} are real ones: `files` reads them; the world 'sim' has disks"
-            " that fail when they are told to"
+            " with fault injection"
         )
 
     # -- time and code -------------------------------------------------------------------------

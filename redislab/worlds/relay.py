@@ -181,7 +181,7 @@ class _Pipe:
         self._cancel_timer()
 
     def _deliver(self, item: Any) -> None:
-        assert self.target is not None, "nothing is delivered before the other end stands"
+        assert self.target is not None, "nothing is delivered before the target is connected"
         if item is _BROKEN:
             self.target.reset()
         elif item is _EOF:

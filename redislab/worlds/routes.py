@@ -350,7 +350,7 @@ class Routes:
         if len(nodes) == 2:
             raise WorldError(
                 "this world was made for one node: nothing can be put between two of its nodes."
-                " Say relayed=True when it is made"
+                " Create it with relayed=True"
             )
         for name in nodes:
             site = self._sites[name]

@@ -66,7 +66,7 @@ class Workspace:
         if dog is None:
             return
         shutil.rmtree(self.path, ignore_errors=True)
-        assert dog.stdin is not None, "it is told over a pipe"
+        assert dog.stdin is not None, "the watchdog's stdin is a pipe"
         dog.stdin.close()
         dog.wait(END_SECONDS_MAX)
 
@@ -87,7 +87,7 @@ def _start_watchdog(directory: Path) -> subprocess.Popen[bytes]:
         start_new_session=True,
         creationflags=_OUT_OF_THE_WAY,
     )
-    assert process.stdin is not None, "it is told over a pipe"
+    assert process.stdin is not None, "the watchdog's stdin is a pipe"
     process.stdin.write(f"d {directory}\n".encode())
     process.stdin.flush()
     return process

@@ -14,7 +14,7 @@ def read(*told, **more):
 
 
 @pytest.mark.parametrize(
-    ("told", "found"),
+    ("texts", "expected"),
     [
         (["redis://192.0.2.5:7001"], [("192.0.2.5", 7001)]),
         (["  192.0.2.5 "], [("192.0.2.5", 6379)]),
@@ -35,7 +35,7 @@ def test_what_opens_the_door():
 
 
 @pytest.mark.parametrize(
-    ("told", "said"),
+    ("texts", "message"),
     [
         (["redis://:s3cret@a:port"], "a host or its port is malformed"),
         (["http://:s3cret@a"], "begins with redis:// or rediss://, not with http://"),

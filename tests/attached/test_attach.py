@@ -41,7 +41,7 @@ def test_one_server(world):
         client.set("city", "Paris")
         with attach(url(own.node)) as lab:
             assert lab.snapshot().node.keys == 1
-            assert client.dbsize() == 1, "it has written nothing"
+            assert client.dbsize() == 1, "attaching writes nothing"
             writer = lab.writer(rate=100)
             lab.run_for(0.3)
             writer.stop()
@@ -58,7 +58,7 @@ def test_one_server(world):
             assert "Paris" in lab.cli("GET city")
             view = lab.view()
             assert view.recording.frames[-1].state["keys"] == client.dbsize()
-        assert client.get("city") == "Paris", "the server goes on"
+        assert client.get("city") == "Paris", "the server keeps running"
         assert lab.closed
 
 

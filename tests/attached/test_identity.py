@@ -89,7 +89,7 @@ def test_a_stranger_that_takes_over_an_announced_address_is_dropped(start):
         master.close()
         other = start("masterauth other", port=master.port, password=None)
         other.send("ACL", "SETUSER", "default", "-psync", "-sync")
-        until(lambda: lab.unreachable, "the stranger is not noticed")
+        until(lambda: lab.unreachable, "the unrelated server is not detected")
         with pytest.raises(LookupError, match="unrelated"):
             lab.writer()
         with pytest.raises(redis.ConnectionError, match="unrelated"):

@@ -34,7 +34,11 @@ DRILLS = {
     "pause_writes": [()],
     "resume_writes": [()],
     "failover": [("redis-1",)],
-    "tell": [("redis-1", "RESET"), ("redis-1", b"flushslots"), ("redis-1", "A-NEW-COMMAND")],
+    "cluster_command": [
+        ("redis-1", "RESET"),
+        ("redis-1", b"flushslots"),
+        ("redis-1", "A-NEW-COMMAND"),
+    ],
 }
 
 
@@ -91,7 +95,7 @@ def harmless_calls(lab):
         "scenario": lambda: fails(ValueError, lab.scenario),
         "benchmark": lambda: fails(WorldError, lab.benchmark),
         "settle_at": lambda: lab.settle_at("client"),
-        "tell": lambda: lab.tell("redis-1", "myid"),
+        "cluster_command": lambda: lab.tell("redis-1", "myid"),
         "view": lambda: press_everything(lab.view()),
         "wait_until": lambda: lab.wait_until(lambda _: True, 1),
         "writer": lambda: write_some(lab).missing(),

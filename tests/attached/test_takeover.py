@@ -25,7 +25,7 @@ REFUSALS = (redis.ConnectionError, redis.exceptions.RedisClusterException, Looku
 @pytest.fixture
 def no_watcher(monkeypatch):
     """Disable polling, so that only the connections can detect a change."""
-    monkeypatch.setattr(watcher, "LOOK_SECONDS", 3600)
+    monkeypatch.setattr(watcher, "POLL_SECONDS", 3600)
 
 
 def ways_to_write(lab, name):
@@ -133,8 +133,8 @@ def test_a_given_address_stays_listed_after_its_server_is_found_elsewhere(start,
 def test_the_watcher_reports_a_stranger_and_takes_the_server_back(
     deployment, start, forward, monkeypatch
 ):
-    monkeypatch.setattr(watcher, "LOOK_SECONDS", 0.05)
-    monkeypatch.setattr("redislab.attached.finding.RETRY_SECONDS", 0.05)
+    monkeypatch.setattr(watcher, "POLL_SECONDS", 0.05)
+    monkeypatch.setattr("redislab.attached.discovery.RETRY_SECONDS", 0.05)
     stranger = start(f"cluster-enabled {'yes' if deployment.kind == 'cluster' else 'no'}")
     master = deployment.servers[0]
     tunnel = forward(master.port)

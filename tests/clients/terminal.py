@@ -93,7 +93,7 @@ class Terminal:
                 while self._read(0):
                     pass
                 return
-        pytest.fail(f"it goes on; shown: {self._shown!r}")
+        pytest.fail(f"still running; output: {self._shown!r}")
 
     def enter(self, line: bytes) -> None:
         """Type a line, and wait for the next prompt."""

@@ -100,7 +100,7 @@ def wait_for(writer: Any, node: str, lab: SentinelLab) -> None:
     """Wait until `node` acknowledges one of the writer's writes, then run a little longer."""
     deadline = lab.now + PATIENCE_SECONDS
     while not any(write.node == node for write in list(writer.writes)):
-        assert lab.now < deadline, f"no write comes to {node}"
+        assert lab.now < deadline, f"no write reaches {node}"
         lab.run_for(0.1)
     lab.run_for(0.2)
 

@@ -38,14 +38,14 @@ def dialed_by_another_process():
                 process.stdin.close()
 
 
-@pytest.mark.usefixtures("way")
+@pytest.mark.usefixtures("lookup_method")
 def test_a_connection_belongs_to_the_process_that_has_it_open():
     with dialed_by_another_process() as (pid, peer, here):
         find = finder(lambda: [("gone", 2**22 - 1), ("other", pid), ("me", os.getpid())])
         assert find(peer, here) == "other"
 
 
-@pytest.mark.usefixtures("way")
+@pytest.mark.usefixtures("lookup_method")
 def test_a_connection_of_nobody_known_is_nobodys():
     with dialed_by_another_process() as (_, peer, here):
         assert finder(lambda: [("me", os.getpid())])(peer, here) is None
@@ -53,7 +53,7 @@ def test_a_connection_of_nobody_known_is_nobodys():
         assert finder(lambda: [("me", os.getpid())])(("127.0.0.1", 1), here) is None
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="netlink is Linux's")
+@pytest.mark.skipif(sys.platform != "linux", reason="netlink requires Linux")
 def test_linux_names_the_one_socket_that_is_meant():
     with socket.create_server(("127.0.0.1", 0)) as server:
         with socket.create_connection(server.getsockname()) as near, server.accept()[0] as far:

@@ -56,7 +56,7 @@ class ClientClock:
             elif self._reads >= SPIN_READS_HOPELESS:
                 self._reads = 0
                 raise DeadlockError(
-                    "a coroutine keeps reading the clock, which stands still until it awaits"
+                    "a coroutine keeps reading the clock, which does not advance until it awaits"
                     " something: use `await asyncio.sleep(...)`"
                 )
         return self._host.local(loop.now)

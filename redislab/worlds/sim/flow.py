@@ -165,7 +165,7 @@ class Flow:
         The new holder does not know the connection, and answers with RST. A host that has released
         the address does not answer.
         """
-        assert self.floating is not None, "else it goes straight"
+        assert self.floating is not None, "only called for a floating address"
         holder = self.network.holder(self.floating, self.link.source)
         if holder is self.link.target:
             return False

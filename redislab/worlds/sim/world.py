@@ -154,7 +154,7 @@ class SimWorld(CommonWorld[_SimNode]):
         """Start a node and wait until it listens."""
         check_program(spec)
         if spec.real:
-            raise WorldError("the world 'sim' has no real programs: say world='live' or 'redis'")
+            raise WorldError("the world 'sim' has no real programs: use world='live' or 'redis'")
         port = asked_port(spec) or self._free_port(spec)
         name = node_name(spec, port)
         self._check_new(name)
@@ -194,7 +194,7 @@ class SimWorld(CommonWorld[_SimNode]):
         """
         node = self._node(name)
         if kept is not None:
-            check_share(kept, "kept")
+            check_share(kept, "unsynced_fraction")
         self.network.crash(name)
         self._ended(node, "crashed", "crash")
         node.disk.lose_power(kept)
