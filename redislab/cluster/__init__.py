@@ -1,12 +1,13 @@
-"""Redis Cluster: nodes that share 16,384 slots among them, and replace each other.
+"""Redis Cluster: nodes that share 16,384 hash slots and fail over automatically.
 
-In reading order: `model.py` is all that a node knows, as plain data. `slots.py` and `routing.py`
-say where a key and a request belong. `down.py`, `votes.py`, `claims.py` and `state.py` decide who
-is down, who gets a vote, who owns a slot and whether the cluster is up. `election.py` is the table
-of a replica's election, `migration.py` that of a slot on its way, `handover.py` a change of roles
-without a failure, `orphans.py` a replica's move to another master. `membership.py` holds state,
-node and connections together; `gossip.py`, `receive.py` and `cron.py` are what is said, what is
-heard and what is done ten times a second. `links.py` has the connections, `announced.py` what a
-node says of itself. `node.py` is a server with all that, `guard.py` asks before each command, and
-`commands.py` and `slotcommands.py` have CLUSTER. `nodesfile.py` reads and writes `nodes.conf`.
+In reading order: `model.py` is a node's cluster state, as plain data. `slots.py` and `routing.py`
+map keys and requests to nodes. `failure_detection.py`, `votes.py`, `claims.py` and `state.py`
+decide which nodes have failed, which replica gets a vote, who owns a slot and whether the cluster
+is up. `election.py` and `migration.py` are the state machines of replica election and slot
+migration. `manual_failover.py` implements CLUSTER FAILOVER, and `replica_migration.py` moves spare
+replicas to orphaned masters. `membership.py` ties the state, the node and its links together.
+`gossip.py`, `receive.py` and `cron.py` send messages, handle them and do the periodic work.
+`links.py` has the bus connections, and `announced.py` the address that a node announces. `node.py`
+is the server, `guard.py` checks each command for redirects, and `commands.py` and `slotcommands.py`
+implement CLUSTER. `nodesfile.py` reads and writes `nodes.conf`.
 """

@@ -1,7 +1,7 @@
-"""What a node says of itself: where others reach it, its name in the DNS, whether it stands.
+"""The address, hostname and no-failover flag that a node announces to the cluster.
 
-Each of these directives can be changed while the node runs, and the next ping tells the others.
-Follows `deriveAnnouncedPorts` and the functions around it in `src/cluster.c` of Redis 7.0.
+Each of these directives can change at runtime, and the next ping carries the new value. Follows
+`deriveAnnouncedPorts` and the functions around it in `src/cluster.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -17,21 +17,21 @@ if TYPE_CHECKING:
     from redislab.server.configuration.config import Config
 
 
-_HOST_BYTES = 45  # that a message has room for
+_HOST_BYTES = 45  # the size of the field in a bus message
 
 
 def client_port(config: Config) -> int:
-    """The port for clients that the one for nodes is derived from."""
+    """Return the client port from which the bus port is derived."""
     return config.tls_port if config.tls_cluster else config.port
 
 
 def bus_port(config: Config) -> int:
-    """The port on which a node listens for other nodes."""
+    """Return the port on which the node listens for the cluster bus."""
     return config.cluster_port or client_port(config) + BUS_PORT_DISTANCE
 
 
 def follow(membership: Membership) -> None:
-    """Say what the configuration says, now and after each change of it."""
+    """Set the announced values from the config, and update them whenever it changes."""
     config = membership.host.config
     _ports(membership)
     _flags(membership)
@@ -44,7 +44,7 @@ def follow(membership: Membership) -> None:
 
 
 def _address(membership: Membership) -> None:
-    """What others are told. They hear of a new `port`; the node's own line keeps the old one."""
+    """Update the address in bus messages; a new `port` does not change the node's own entry."""
     config = membership.host.config
     port, plain_port = client_port(config), config.port if config.tls_cluster else 0
     if config.tls_cluster and config.cluster_announce_tls_port:
@@ -63,7 +63,7 @@ def _ports(membership: Membership) -> None:
 
 
 def _ip(membership: Membership) -> None:
-    """Without `cluster-announce-ip` the next message from another node tells its address."""
+    """Apply `cluster-announce-ip`; if unset, the next bus message reveals the node's address."""
     _address(membership)
     membership.cluster.myself.host = membership.address[0]
 

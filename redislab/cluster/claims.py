@@ -1,9 +1,9 @@
-"""Who owns a slot when two say so.
+"""Resolve conflicting slot claims by config epoch.
 
-Each master claims its slots in every message, with the epoch of its configuration. A claim wins
-over an older one, and over none. So a replica that was elected in its master's place, or a node
-that a slot was moved to, needs nobody's consent: its epoch is the greatest, and the news spread
-with the pings. Follows `clusterUpdateSlotsConfigWith`, `clusterHandleConfigEpochCollision` and
+Each master claims its slots in every message, together with its config epoch. A claim wins if the
+slot is unassigned or its owner has a lower epoch. So a promoted replica, or a node that has
+imported a slot, needs no further agreement: it has the highest epoch, and the pings spread the
+change. Follows `clusterUpdateSlotsConfigWith`, `clusterHandleConfigEpochCollision` and
 `clusterBumpConfigEpochWithoutConsensus` in `src/cluster.c` of Redis 7.0.
 """
 
@@ -23,13 +23,13 @@ if TYPE_CHECKING:
 
 @dataclass(frozen=True, slots=True)
 class Verdict:
-    """What a claim changes.
+    """The effect of a slot claim, as slot bitmaps.
 
     Attributes:
-        won: the slots that change hands.
-        lost_by_us: those of them that this node, or its master, has had.
-        kept: slots that the claimant has already, and claims again.
-        dropped: slots that it has and does not claim any more.
+        won: The slots that move to the claimant.
+        lost_by_us: Those of them that belonged to this node or its master.
+        kept: The slots that the claimant already has and claims again.
+        dropped: The slots that the claimant has but no longer claims.
     """
 
     won: int
@@ -39,9 +39,9 @@ class Verdict:
 
 
 def judge(cluster: Cluster, claimant: Member, epoch: int, claimed: int) -> Verdict:
-    """Who owns what, now that a master claims these slots with this epoch.
+    """Compute the effect of a master claiming these slots with this config epoch.
 
-    A slot that is being imported here stays as it is: whoever moves it closes it, too.
+    A slot that this node is importing is left alone; the tool that migrates it also assigns it.
     """
     kept_by_others = 0
     for owner in cluster.members.values():
@@ -56,7 +56,7 @@ def judge(cluster: Cluster, claimant: Member, epoch: int, claimed: int) -> Verdi
 
 
 def take(membership: Membership, claimant: Member, epoch: int, claimed: int) -> None:
-    """Believe a claim as far as it goes, and do what follows for this node."""
+    """Update slot ownership from a claim, and reconfigure this node if it lost slots."""
     cluster, host = membership.cluster, membership.host
     myself, ours = cluster.myself, cluster.my_master
     if claimant is myself:
@@ -73,7 +73,7 @@ def take(membership: Membership, claimant: Member, epoch: int, claimed: int) -> 
     is_left_with_none = bool(verdict.lost_by_us) and not ours.slots
     is_whole_shard = claimed == verdict.lost_by_us
     if is_left_with_none and (host.config.cluster_allow_replica_migration or is_whole_shard):
-        # We were replaced, or our master was: the one who has the slots now has the data.
+        # This node or its master was replaced, and the new owner of the slots has the data.
         _reconfigure(membership, claimant)
         return
     master = myself.master
@@ -90,7 +90,7 @@ def take(membership: Membership, claimant: Member, epoch: int, claimed: int) -> 
 
 
 def _reconfigure(membership: Membership, master: Member) -> None:
-    """Follow who has our slots now."""
+    """Become a replica of the master that took over this shard's slots."""
     membership.host.log.warning(
         f"Configuration change detected. Reconfiguring myself as a replica of {master.name}"
     )
@@ -99,7 +99,7 @@ def _reconfigure(membership: Membership, master: Member) -> None:
 
 
 def correct(membership: Membership, sender: Member, epoch: int, claimed: int) -> None:
-    """Tell a member that claims slots with an old configuration whose they are now."""
+    """Send an UPDATE with the current owner to a member whose slot claim is stale."""
     cluster = membership.cluster
     owner = newer_owner(cluster, claimed & ~sender.slots, epoch)
     if owner is None:
@@ -114,7 +114,7 @@ def correct(membership: Membership, sender: Member, epoch: int, claimed: int) ->
 
 
 def newer_owner(cluster: Cluster, claimed: int, epoch: int) -> Member | None:
-    """Who has the first of these slots that belongs to somebody with a greater epoch than this."""
+    """Return the owner of the lowest claimed slot that is held with a higher epoch, if any."""
     claimed &= ~cluster.unclaimed
     owners = [
         each
@@ -125,7 +125,7 @@ def newer_owner(cluster: Cluster, claimed: int, epoch: int) -> Member | None:
 
 
 def settle_collision(membership: Membership, sender: Member) -> None:
-    """Two masters have the same epoch: the one with the smaller name takes a new one."""
+    """Resolve equal config epochs of two masters: the smaller node ID takes a new epoch."""
     cluster = membership.cluster
     myself = cluster.myself
     if (
@@ -144,10 +144,10 @@ def settle_collision(membership: Membership, sender: Member) -> None:
 
 
 def raise_epoch(membership: Membership) -> bool:
-    """Take a new epoch without asking anybody, unless this node has the greatest already.
+    """Take a new config epoch without consensus, unless this node already has the highest.
 
     Returns:
-        Whether there is a new one.
+        Whether the epoch changed.
     """
     cluster = membership.cluster
     myself = cluster.myself

@@ -1,4 +1,4 @@
-"""CLUSTER, but for what is about slots: who is there, who follows whom, who takes over.
+"""The CLUSTER subcommands for membership, replication and failover (not those for slots).
 
 Follows `clusterCommand` in `src/cluster.c` of Redis 7.0.
 """
@@ -30,7 +30,7 @@ _PORT_MAX = 65535
 
 
 def node_of(c: Client) -> ClusterNode:
-    """The node of a client, which is a member of a cluster."""
+    """Return the client's node as a `ClusterNode`."""
     from redislab.cluster.node import ClusterNode
 
     assert isinstance(c.node, ClusterNode), "only a member of a cluster has these commands"
@@ -38,10 +38,10 @@ def node_of(c: Client) -> ClusterNode:
 
 
 def member_named(cluster: Cluster, name: bytes, message: str = "ERR Unknown node {}") -> Member:
-    """A member by the name that a client gives.
+    """Look up a member by the node ID in a command argument.
 
     Raises:
-        CommandError: there is none.
+        CommandError: The node ID is unknown.
     """
     member = cluster.members.get(name.decode("latin-1"))
     if member is None:
@@ -49,7 +49,7 @@ def member_named(cluster: Cluster, name: bytes, message: str = "ERR Unknown node
     return member
 
 
-# -- who is there ----------------------------------------------------------------------------------
+# -- membership and status -------------------------------------------------------------------------
 
 
 def meet(c: Client, args: list[bytes]) -> Reply:
@@ -71,7 +71,7 @@ def meet(c: Client, args: list[bytes]) -> Reply:
 
 
 def _ip_address(word: bytes) -> str:
-    """An IP address as C writes it; empty for what is none, or names an interface as well."""
+    """Return an IP address as `inet_ntop` formats it; empty if invalid or it has a zone ID."""
     try:
         address = ip_address(word.decode("latin-1"))
     except ValueError:
@@ -169,7 +169,7 @@ def count_failure_reports(c: Client, args: list[bytes]) -> Reply:
     return integer(down.reports(membership, member_named(membership.cluster, args[2])))
 
 
-# -- who belongs to it, and as what ----------------------------------------------------------------
+# -- membership changes and failover ---------------------------------------------------------------
 
 
 def forget(c: Client, args: list[bytes]) -> Reply:
@@ -233,7 +233,7 @@ def failover(c: Client, args: list[bytes]) -> Reply:
 
 
 def reset(c: Client, args: list[bytes]) -> Reply:
-    """CLUSTER RESET [HARD|SOFT]: know nobody, serve nothing."""
+    """CLUSTER RESET [HARD|SOFT]: forget all other nodes and release all slots."""
     if len(args) > 3:
         raise _wrong_form(args)
     how = args[2].lower() if len(args) == 3 else b"soft"
@@ -270,7 +270,7 @@ def bump_epoch(c: Client, args: list[bytes]) -> Reply:
 
 
 def set_config_epoch(c: Client, args: list[bytes]) -> Reply:
-    """CLUSTER SET-CONFIG-EPOCH epoch: what `redis-cli --cluster create` begins with."""
+    """CLUSTER SET-CONFIG-EPOCH epoch: used by `redis-cli --cluster create` on new nodes."""
     membership = node_of(c).membership
     cluster = membership.cluster
     epoch = parse_int(args[2])
@@ -301,32 +301,32 @@ def save_config(c: Client, args: list[bytes]) -> Reply:
     return OK
 
 
-# -- single connections ----------------------------------------------------------------------------
+# -- per-connection commands -----------------------------------------------------------------------
 
 
 def asking(c: Client, args: list[bytes]) -> Reply:
-    """ASKING: the next command may be about a slot that is on its way here."""
+    """ASKING: allow the next command to use a slot that this node is importing."""
     if c.in_exec:
-        node_of(c).guard.is_asked = True  # and it ends with the transaction
+        node_of(c).guard.is_asked = True  # lasts until the end of the transaction
     elif not c.in_script:
         node_of(c).asking[c] = None
     return OK
 
 
 def read_only(c: Client, args: list[bytes]) -> Reply:
-    """READONLY: this client reads from replicas."""
+    """READONLY: allow this client to read from a replica."""
     node_of(c).readers[c] = None
     return OK
 
 
 def read_write(c: Client, args: list[bytes]) -> Reply:
-    """READWRITE: it does so no longer."""
+    """READWRITE: undo READONLY."""
     node_of(c).readers.pop(c, None)
     return OK
 
 
 def refuse(message: str) -> Callable[[Client, list[bytes]], Reply]:
-    """A command that a member of a cluster does not have."""
+    """Return a handler that rejects a command that is not available in cluster mode."""
 
     def handler(c: Client, args: list[bytes]) -> Reply:
         raise CommandError(message)

@@ -1,7 +1,7 @@
-"""What a member of a cluster does ten times a second.
+"""The cluster cron, which runs ten times per second.
 
-It connects to whom it has lost, pings who was not heard of for long, suspects who does not answer,
-and goes on with whatever is under way. Follows `clusterCron` in `src/cluster.c` of Redis 7.0.
+It reconnects lost links, pings nodes that have been silent, marks unresponsive nodes as PFAIL, and
+advances failovers and replica migration. Follows `clusterCron` in `src/cluster.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from redislab.cluster.membership import Membership
     from redislab.cluster.model import Member
 
-# Redis sets its timer anew after each look, so the next one comes a little late. With a short
-# timeout that decides whether a pong is old enough for a ping now or a tenth of a second later.
+# Redis rearms its timer after each run, so the next run is slightly late. With a short node
+# timeout, this decides whether a ping is due in this run or 100 ms later.
 _LATE_S = 0.0005
 _PERIOD_MS = 1000 // LOOKS_A_SECOND
 _LEAST_HANDSHAKE_MS = 1000
@@ -30,24 +30,24 @@ _UNREACHABLE = Flag.MYSELF | Flag.NOADDR
 
 @cache
 def period_s(hz: int) -> float:
-    """The time between two looks of a node whose own timer goes off `hz` times a second.
+    """Return the seconds between cluster cron runs for a server timer of `hz` ticks per second.
 
-    Redis looks at a tick of that timer: after as many whole ticks as fit into a tenth of a second,
-    and after one at least.
+    Redis runs the cluster cron on a server tick: after as many whole ticks as fit into 100 ms, and
+    at least one.
     """
     tick_ms = 1000 // hz
     return max(1, _PERIOD_MS // tick_ms) * tick_ms / 1000 + _LATE_S
 
 
 class Cron:
-    """The timer of a membership."""
+    """The timer that runs the cluster cron."""
 
     def __init__(self, membership: Membership) -> None:
         self.membership = membership
         self._looks = 0
 
     def start(self) -> None:
-        """Begin."""
+        """Schedule the first run."""
         host = self.membership.host
         host.call_later(period_s(host.config.hz), self._run)
 
@@ -61,7 +61,7 @@ class Cron:
 
 
 def look(membership: Membership, *, ping_somebody: bool) -> None:
-    """Do all of it once."""
+    """Run one iteration of the cluster cron."""
     cluster, host = membership.cluster, membership.host
     is_news, now = False, host.now_ms()
     _reconnect(membership, now)
@@ -74,7 +74,7 @@ def look(membership: Membership, *, ping_somebody: bool) -> None:
             and not member.ping_sent
             and member is not cluster.handover.replica
         ):
-            continue  # most of them, most of the time: nothing is due
+            continue  # the common case: nothing is due
         if not member.flags & (Flag.MYSELF | Flag.NOADDR | Flag.HANDSHAKE):
             is_news |= _watch(membership, member, now)
     myself = cluster.myself
@@ -93,7 +93,7 @@ def look(membership: Membership, *, ping_somebody: bool) -> None:
 
 
 def _reconnect(membership: Membership, now: int) -> None:
-    """Make connections that are missing, and forget who never introduced itself."""
+    """Open missing links, and remove nodes whose handshake has timed out."""
     cluster = membership.cluster
     limit = membership.host.config.cluster_link_sendbuf_limit
     cluster.suspects = 0
@@ -114,7 +114,7 @@ def _reconnect(membership: Membership, now: int) -> None:
 
 
 def _mind_limit(membership: Membership, member: Member, limit: int) -> None:
-    """Hang up on who does not read what it is told."""
+    """Close a member's links whose send buffer exceeds `cluster-link-sendbuf-limit`."""
     for link in (member.link, member.inbound):
         if link is not None and link.unsent_bytes > limit:
             membership.host.log.warning(
@@ -126,7 +126,7 @@ def _mind_limit(membership: Membership, member: Member, limit: int) -> None:
 
 
 def _ping_at_random(membership: Membership) -> None:
-    """Of five nodes, ping the one whose last pong is oldest."""
+    """Sample five nodes and ping the one with the oldest pong."""
     members, draw = list(membership.cluster.members.values()), membership.host.random
     drawn = [members[draw.randrange(len(members))] for _ in range(DRAWN)]
     able = [
@@ -142,10 +142,10 @@ def _ping_at_random(membership: Membership) -> None:
 
 
 def _watch(membership: Membership, member: Member, now: int) -> bool:
-    """Ping a member if that is due, and suspect it if it does not answer.
+    """Ping a member if a ping is due, and mark it PFAIL if it has timed out.
 
     Returns:
-        Whether it is suspected from now on.
+        Whether the member was newly marked PFAIL.
     """
     cluster, timeout = membership.cluster, membership.timeout
     waited, silent = now - member.ping_sent, now - member.data_received
@@ -157,7 +157,7 @@ def _watch(membership: Membership, member: Member, now: int) -> bool:
         and waited > timeout / 2
         and silent > timeout / 2
     ):
-        # It may be well, and only the connection broken.
+        # The node may be healthy and only the connection broken.
         membership.links.close(link)
     if member.link is not None:
         is_due = not member.ping_sent and now - member.pong_received > timeout / 2
@@ -173,7 +173,7 @@ def _watch(membership: Membership, member: Member, now: int) -> bool:
 
 
 def _may_be_spared(membership: Membership) -> bool:
-    """Whether a master lacks replicas, and this node's has as many as any other, two at least."""
+    """Return whether a master is orphaned and ours has the most replicas, at least two."""
     cluster = membership.cluster
     mine = cluster.myself.master
     if mine is None or len(mine.replicas) < 2:

@@ -1,9 +1,10 @@
-"""Who is down.
+"""Cluster failure detection: PFAIL, failure reports and FAIL.
 
-A node that does not answer a ping within `cluster-node-timeout` is PFAIL for whoever asked, which
-is one node's opinion. It is FAIL once most of the masters with slots have said so within twice that
-time; whoever counts that many tells everybody. Follows `clusterNodeAddFailureReport`,
-`markNodeAsFailingIfNeeded` and `clearNodeFailureIfNeeded` in `src/cluster.c` of Redis 7.0.
+A node that does not answer a ping within `cluster-node-timeout` is marked PFAIL by the sender,
+which is only a local suspicion. It becomes FAIL once a majority of the masters with slots have
+reported it within twice that time, and the node that sees this majority broadcasts it. Follows
+`clusterNodeAddFailureReport`, `markNodeAsFailingIfNeeded` and `clearNodeFailureIfNeeded` in
+`src/cluster.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -20,7 +21,7 @@ if TYPE_CHECKING:
 
 
 def report(membership: Membership, sender: Member, member: Member, *, is_down: bool) -> None:
-    """A master says how another node seems to it."""
+    """Add or remove a master's failure report about a member."""
     log = membership.host.log
     if is_down:
         if sender not in member.reports:
@@ -32,7 +33,7 @@ def report(membership: Membership, sender: Member, member: Member, *, is_down: b
 
 
 def reports(membership: Membership, member: Member) -> int:
-    """How many others say that a member is down, and have said so not long ago."""
+    """Drop expired failure reports about a member, and return the number that remain."""
     if member.reports:
         oldest = membership.host.now_ms() - REPORT_TIMEOUTS * membership.timeout
         for sender in [each for each, at in member.reports.items() if at < oldest]:
@@ -41,7 +42,7 @@ def reports(membership: Membership, member: Member) -> int:
 
 
 def fail_if_agreed(membership: Membership, member: Member) -> None:
-    """Take a member to have failed if most masters say so, and tell everybody."""
+    """Mark a PFAIL member as FAIL and broadcast it, if a majority of masters agree."""
     cluster = membership.cluster
     if not member.is_suspected or member.has_failed:
         return
@@ -54,14 +55,14 @@ def fail_if_agreed(membership: Membership, member: Member) -> None:
 
 
 def set_failed(membership: Membership, member: Member) -> None:
-    """From PFAIL to FAIL."""
+    """Change a member's state from PFAIL to FAIL."""
     member.flags = member.flags & ~Flag.PFAIL | Flag.FAIL
     member.failed_at = membership.host.now_ms()
     membership.want(Todo.UPDATE_STATE | Todo.SAVE)
 
 
 def answered(membership: Membership, member: Member) -> None:
-    """A member that was down has answered a ping."""
+    """Clear PFAIL, or FAIL if possible, for a member that has answered a ping."""
     if member.is_suspected:
         member.flags &= ~Flag.PFAIL
         membership.want(Todo.SAVE | Todo.UPDATE_STATE)
@@ -70,7 +71,7 @@ def answered(membership: Membership, member: Member) -> None:
 
 
 def _forgive(membership: Membership, member: Member) -> None:
-    """Take back FAIL, unless a replica may be about to take the member's place."""
+    """Clear FAIL, unless a replica may be about to replace the member."""
     if member.is_replica or not member.slots:
         what = "replica" if member.is_replica else "master without slots"
         why = f"{what} is reachable again."

@@ -1,11 +1,10 @@
-"""A replica's election, as a table: how it comes to take its failed master's place.
+"""Replica election: the state machine by which a replica replaces its failed master.
 
-`TABLE` says of every stage what is waited for in it, and where which outcome leads. The book draws
-its picture from it. A replica does not stand at once: it lets the news of the failure spread for
-half a second, a random time longer, and a second for each sibling that has more of the master's
-data. Votes are waited for during twice `cluster-node-timeout`, two seconds at least; after twice
-that again it may stand anew. Follows `clusterHandleSlaveFailover` and what it calls, in
-`src/cluster.c` of Redis 7.0.
+`STATES` lists what each state waits for and its transitions; the book draws its diagram from it. A
+replica delays its election so that the FAIL can spread: 500 ms, a random extra delay, and one
+second for each sibling with a higher replication offset. It waits for votes for twice
+`cluster-node-timeout`, at least two seconds, and may retry after twice that time. Follows
+`clusterHandleSlaveFailover` and its callees in `src/cluster.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -26,12 +25,12 @@ FIXED_DELAY_MS = 500
 RANDOM_DELAY_MS = 500
 RANK_DELAY_MS = 1000
 LEAST_TIMEOUT_MS = 2000
-_QUIET_MS = 5000  # a failover takes so long before anybody wonders
+_QUIET_MS = 5000  # a failover may take this long before its delay is logged
 _TELL_AGAIN_MS = 300_000
 
 
 class Outcome(Enum):
-    """What leads from one stage of an election to another."""
+    """An event that moves an election from one state to another."""
 
     MASTER_FAILED = "the master has failed, and the last attempt is long enough ago"
     DELAY_OVER = "the delay is over"
@@ -41,12 +40,12 @@ class Outcome(Enum):
 
 @dataclass(frozen=True)
 class Step:
-    """A stage.
+    """The specification of one election state.
 
     Attributes:
-        waits_for: what for.
-        ways: where it may lead.
-        hindrance: what the log says of a failover that hangs there.
+        waits_for: A description of what the state waits for.
+        transitions: The next state for each outcome.
+        stall_reason: The reason that is logged when a failover is stuck in this state.
     """
 
     waits_for: str
@@ -79,12 +78,12 @@ _TOO_OLD = (
 
 
 def timeout_ms(node_timeout: int) -> int:
-    """How long votes are waited for."""
+    """Return how long a replica waits for votes, in milliseconds."""
     return max(2 * node_timeout, LEAST_TIMEOUT_MS)
 
 
 def go_on(membership: Membership) -> None:
-    """Do what is due in an election; called ten times a second, and when a vote comes."""
+    """Advance this replica's election; called by the cluster cron and when a vote arrives."""
     cluster, host = membership.cluster, membership.host
     election, by_hand = cluster.election, cluster.handover.can_start
     if not _is_called_for(membership):
@@ -116,8 +115,8 @@ def go_on(membership: Membership) -> None:
             _win(membership)
             return
     elif election.stage is Stage.NONE:
-        # It has won not long ago, and is a replica again. Redis counts the old votes once more
-        # while they are in time, and takes the slots without a new epoch; ours waits.
+        # This node won recently and is a replica again. Redis would count the old votes again while
+        # they are valid and take the slots without a new epoch; redislab waits instead.
         if waited > limit:
             _tell_hindrance(membership, TABLE[Stage.EXPIRED].hindrance)
         return
@@ -126,14 +125,14 @@ def go_on(membership: Membership) -> None:
 
 def _move(cluster: Cluster, outcome: Outcome) -> None:
     election = cluster.election
-    if outcome is Outcome.MASTER_FAILED:  # an attempt that hangs is given up for a new one
+    if outcome is Outcome.MASTER_FAILED:  # a new attempt replaces a stalled one
         election.stage = Stage.DELAYED
     else:
         election.stage = TABLE[election.stage].ways[outcome]
 
 
 def _is_called_for(membership: Membership) -> bool:
-    """Whether this node is a replica whose master has slots and has failed, or hands over."""
+    """Return whether this replica's master has slots and is FAIL or in a manual failover."""
     cluster = membership.cluster
     master, by_hand = cluster.myself.master, cluster.handover.can_start
     if cluster.myself.is_master or master is None or not master.slots:
@@ -143,7 +142,7 @@ def _is_called_for(membership: Membership) -> bool:
 
 
 def _is_too_old(membership: Membership) -> bool:
-    """Whether the node has heard nothing of its master for too long to take its place."""
+    """Return whether the replica has been disconnected too long to replace its master."""
     config, timeout = membership.host.config, membership.timeout
     factor = config.cluster_replica_validity_factor
     silence = membership.host.silence_ms()
@@ -153,7 +152,7 @@ def _is_too_old(membership: Membership) -> bool:
 
 
 def rank(membership: Membership) -> int:
-    """How many siblings that may stand have more of the master's data."""
+    """Return the number of eligible sibling replicas with a higher replication offset."""
     myself, mine = membership.cluster.myself, membership.host.stream_offset()
     siblings = myself.master.replicas if myself.master is not None else []
     return sum(
@@ -177,12 +176,12 @@ def _schedule(membership: Membership, now: int) -> None:
         f"Start of election delayed for {election.starts_at - now} milliseconds "
         f"(rank #{election.rank}, offset {host.stream_offset()})."
     )
-    # Siblings learn how far this one is, and may let it go first.
+    # Send the siblings this node's offset, so that they can update their ranks.
     gossip.broadcast_pong(membership, siblings_only=True)
 
 
 def _mind_rank(membership: Membership) -> None:
-    """Wait longer if a sibling turns out to have more data."""
+    """Extend the delay if more siblings turn out to have a higher offset."""
     election, present = membership.cluster.election, rank(membership)
     if present > election.rank:
         more = (present - election.rank) * RANK_DELAY_MS
@@ -214,7 +213,7 @@ def _win(membership: Membership) -> None:
 
 
 def replace_master(membership: Membership) -> None:
-    """Be a master with the slots of the present one, and tell everybody."""
+    """Promote this replica, take over its master's slots and broadcast the change."""
     cluster = membership.cluster
     myself, old = cluster.myself, cluster.myself.master
     if myself.is_master or old is None:
@@ -230,7 +229,7 @@ def replace_master(membership: Membership) -> None:
 
 
 def _tell_hindrance(membership: Membership, why: str) -> None:
-    """Log what a failover waits for, if it has taken long, and not the same all the time."""
+    """Log why a failover is stuck, after a grace period and with repeats rate-limited."""
     cluster, now = membership.cluster, membership.host.now_ms()
     election, master = cluster.election, cluster.myself.master
     if why == election.hindrance and now - election.told_at < _TELL_AGAIN_MS:

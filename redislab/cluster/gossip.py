@@ -1,8 +1,9 @@
-"""Pings, pongs and meets: what a node says of the others, and what it believes of what they say.
+"""Cluster gossip: build PING, PONG and MEET messages, and process their gossip sections.
 
-A message tells of a tenth of the nodes, three at least, drawn at random, and of all that do not
-answer. So news reach everybody, though no message carries everything. Follows `clusterSendPing`,
-`clusterBroadcastPong` and `clusterProcessGossipSection` in `src/cluster.c` of Redis 7.0.
+Each message carries entries for a random 10% of the nodes, at least three, plus all PFAIL nodes.
+Information thus reaches every node although no message carries all of it. Follows
+`clusterSendPing`, `clusterBroadcastPong` and `clusterProcessGossipSection` in `src/cluster.c` of
+Redis 7.0.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ if TYPE_CHECKING:
     from redislab.cluster.model import Cluster, Member
 
 _TRIES_AN_ENTRY = 3
-_CLOCKS_APART_MS = 500  # that a pong may lie ahead of this node's clock
+_CLOCKS_APART_MS = 500  # how far in the future a reported pong time may be
 _DOWN = Flag.FAIL | Flag.PFAIL
 _NEVER_DRAWN = Flag.MYSELF | Flag.PFAIL
 _UNKNOWN = Flag.HANDSHAKE | Flag.NOADDR
@@ -30,7 +31,7 @@ def send_ping(membership: Membership, link: Link | None, kind: Kind) -> None:
     if link is None:
         return
     host, cluster = membership.host, membership.cluster
-    # A ping counts as sent even while the connection is being made: so a dead node is found out.
+    # A ping counts as sent even while the link is still connecting, so dead nodes time out.
     if not link.is_inbound and kind is Kind.PING and link.member is not None:
         link.member.ping_sent = host.now_ms()
     gossip = tuple(map(_entry, _chosen(membership)))
@@ -39,7 +40,7 @@ def send_ping(membership: Membership, link: Link | None, kind: Kind) -> None:
 
 
 def broadcast_pong(membership: Membership, *, siblings_only: bool = False) -> None:
-    """Tell everybody what has changed, or only the replicas of the same master."""
+    """Send a PONG with this node's configuration to all nodes, or only to its shard's replicas."""
     myself = membership.cluster.myself
     for member in membership.cluster.members.values():
         if member.link is None or member is myself or member.in_handshake:
@@ -50,7 +51,7 @@ def broadcast_pong(membership: Membership, *, siblings_only: bool = False) -> No
 
 
 def _chosen(membership: Membership) -> list[Member]:
-    """Whom a message tells of."""
+    """Choose the members that a message's gossip section describes."""
     cluster, chance = membership.cluster, membership.host.random.random
     members = list(cluster.members.values())
     known = len(members)
@@ -84,7 +85,7 @@ def _entry(member: Member) -> Gossip:
 
 
 def take(membership: Membership, sender: Member | None, gossip: tuple[Gossip, ...]) -> None:
-    """Believe what a member says of others, as far as that goes."""
+    """Process the gossip section of a message."""
     cluster = membership.cluster
     for entry in gossip:
         member = cluster.members.get(entry.name)
@@ -95,12 +96,12 @@ def take(membership: Membership, sender: Member | None, gossip: tuple[Gossip, ..
             and not entry.flags & Flag.NOADDR
             and not membership.is_forgotten(entry.name)
         ):
-            # A stranger's word would let two clusters grow together.
+            # Trust only known senders, or two separate clusters could merge.
             _move(membership.make_member(entry.flags, entry.name), entry)
 
 
 def _hear_of(membership: Membership, sender: Member | None, member: Member, entry: Gossip) -> None:
-    """One entry, about somebody who is known."""
+    """Process one gossip entry about a known member."""
     is_down = bool(entry.flags & _DOWN)
     is_news = is_down or member.reports
     if is_news and sender and sender.is_master and member is not membership.cluster.myself:
@@ -121,7 +122,7 @@ def _hear_of(membership: Membership, sender: Member | None, member: Member, entr
         and (member.host.lower(), member.port, member.bus_port)
         != (entry.host.lower(), entry.port, entry.bus_port)
     ):
-        # It is reached elsewhere: go there as well.
+        # The sender reaches this node at another address, so switch to that address.
         membership.links.close(member.link)
         _move(member, entry)
         member.flags &= ~Flag.NOADDR
@@ -133,7 +134,7 @@ def _move(member: Member, entry: Gossip) -> None:
 
 
 def known_to(cluster: Cluster, host: str, port: int, bus_port: int) -> bool:
-    """Whether a handshake with this address is under way."""
+    """Return whether a handshake with this address is in progress."""
     return any(
         each.in_handshake
         and each.host.lower() == host.lower()
@@ -143,5 +144,5 @@ def known_to(cluster: Cluster, host: str, port: int, bus_port: int) -> bool:
 
 
 def never_stands(member: Member) -> bool:
-    """Whether a replica was told to stand in no election (`cluster-replica-no-failover`)."""
+    """Return whether a replica is barred from elections (`cluster-replica-no-failover`)."""
     return bool(member.flags & Flag.NOFAILOVER)

@@ -1,9 +1,9 @@
-"""Asks of every request with keys whether it belongs here, and sends clients on if not.
+"""Check that each request's keys are served by this node, and redirect the client if not.
 
-See `routing.py` for the rules. Redis asks after it has checked that the user may run the command,
-and before anything else; scripts are asked for each of their calls, in other words. Follows
-`processCommand`, `clusterRedirectClient` and `clusterRedirectBlockedClientIfNeeded`, and
-`scriptVerifyClusterState` in `src/script.c`, of Redis 7.0.
+See `routing.py` for the rules. As in Redis, the check runs right after the ACL check. Each command
+that a script calls is checked too, with different error messages. Follows `processCommand`,
+`clusterRedirectClient` and `clusterRedirectBlockedClientIfNeeded`, and `scriptVerifyClusterState`
+in `src/script.c`, of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -40,37 +40,37 @@ _NOT_LOCAL = "ERR Script attempted to access a non local key in a cluster node"
 
 
 def _writes(client: Client, entry: Entry, args: list[bytes]) -> bool:
-    """Whether a request may change data. Of a script it counts what that says of itself."""
+    """Return whether a request may write; for a script, its declared flags decide."""
     return entry.writes or (
         entry.name in _RUN_SCRIPTS and "write" in effective_flags(client, entry, args)
     )
 
 
 class Guard:
-    """The question, for one node.
+    """A node's slot ownership check for requests, scripts and blocked clients.
 
     Attributes:
-        is_asked: whether ASKING holds for the script or the transaction that runs.
+        asking_active: Whether ASKING applies to the running script or transaction.
     """
 
     def __init__(self, node: ClusterNode) -> None:
         self._node = node
         self._keyless = frozenset(each.name for each in node.entries if not has_keys(each.fact))
         self._keyless -= _CHANNELS
-        # Routing does not go by key specs. Without them, a command's own way finds its keys.
+        # Routing ignores key specs. Without them, the command's own key finder is used.
         self._movable = {
             each.name: replace(each.fact, key_specs=())
             for each in node.entries
             if "movablekeys" in each.fact.flags
         }
         self.is_asked = False
-        self._slot: int | None = None  # of that script or transaction, once it has named a key
+        self._slot: int | None = None  # of the running script or transaction, once it uses a key
 
     def check(self, client: Client, entry: Entry, args: list[bytes]) -> None:
-        """Raise where a client is to go instead.
+        """Raise a redirect or error if this node cannot serve the request.
 
         Raises:
-            CommandError: MOVED, ASK, or why nobody serves the request now.
+            CommandError: MOVED, ASK, or the reason that no node can serve the request.
         """
         node = self._node
         asking = client in node.asking
@@ -81,28 +81,28 @@ class Guard:
         ):
             request = self._request(client, entry, args, asking=asking)
             found = self._route(request)
-            # Beside a script that takes long no other one begins.
+            # No other script can start while a slow one is running.
             if entry.name in _MAY_RUN_SCRIPTS and node.scripts.slow.client is None:
                 self.is_asked = asking
                 self._slot = key_slot(request.keys[0]) if request.keys else None
         is_last = asking and entry.name not in _KEEP_ASKING and not in_transaction
-        # A request that a pause holds back comes here again.
+        # A request that is postponed by a pause will be checked again.
         if is_last and (found is not None or not is_postponed(client, entry, args)):
             del node.asking[client]
         if found is not None:
             raise RedirectError(self._words(found, client))
 
     def note_refused(self, client: Client, entry: Entry | None) -> None:
-        """A request that was not run uses up ASKING like any other (`resetClient`)."""
+        """Clear ASKING after a rejected request, as after any other (`resetClient`)."""
         if client.multi is None and (entry is None or entry.name != "asking"):
             self._node.asking.pop(client, None)
 
     def reads_replicas(self, client: Client) -> bool:
-        """Whether a client has said READONLY."""
+        """Return whether a client has sent READONLY."""
         return client in self._node.readers
 
     def _is_at_home(self, entry: Entry, args: list[bytes], asking: bool) -> bool:
-        """Whether a request with one key at most is served here without further questions."""
+        """Fast path: return whether a request with at most one key is certainly served here."""
         if entry.name in self._keyless:
             return True
         cluster = self._node.cluster
@@ -114,10 +114,10 @@ class Guard:
         return slot in cluster.importing and (asking or "asking" in entry.flags)
 
     def check_call(self, running: Running, entry: Entry, args: list[bytes]) -> None:
-        """The same for a command that a script calls.
+        """Check a command that a script calls.
 
         Raises:
-            CommandError: the script may not do this here.
+            CommandError: The script may not run this command on this node.
         """
         caller = running.caller
         if caller.is_master or entry.name in self._keyless:
@@ -157,13 +157,13 @@ class Guard:
         return routing.route(node.cluster, request, rules, self._has)
 
     def _has(self, key: bytes) -> bool:
-        """Whether a key is there, and its time has not come; it stays where it is."""
+        """Return whether a key exists and has not expired, without deleting an expired one."""
         database = self._node.engine.databases[0]
         expires = database.expires.get(key)
         return key in database.values and (expires is None or expires >= self._node.now_ms())
 
     def _keys(self, entry: Entry, args: list[bytes]) -> list[bytes]:
-        """The keys of a request, or its shard channels."""
+        """Return the keys or shard channels of a request."""
         if entry.name in self._keyless:
             return []
         if entry.name in self._movable:
@@ -180,7 +180,7 @@ class Guard:
         return f"{found.kind} {found.slot} {host}:{port}"
 
     def release_waiting(self) -> None:
-        """Send on who waits for a key that lies elsewhere now."""
+        """Redirect the clients that are blocked on a key that this node no longer serves."""
         node = self._node
         for client in list(node.blocking.requests):
             block = client.blocked

@@ -1,9 +1,9 @@
-"""CLUSTER FAILOVER: a master that works hands over to a replica, and no write is lost.
+"""Manual failover (CLUSTER FAILOVER): a healthy master hands over to a replica, losing no writes.
 
-The replica tells its master, which holds back clients that want to write and says in its pings how
-far its stream goes. When the replica has all of it, it is elected as ever, but masters vote
-although its master is up. After five seconds the attempt is given up. Follows the part "CLUSTER
-manual failover" of `src/cluster.c` of Redis 7.0.
+The replica notifies its master, which pauses writes and reports its replication offset in its
+pings. Once the replica has reached that offset, it holds a normal election, except that masters
+vote although its master is up. The attempt times out after five seconds. Follows the "CLUSTER
+manual failover" section of `src/cluster.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -20,12 +20,12 @@ if TYPE_CHECKING:
     from redislab.cluster.model import Member
 
 TIMEOUT_MS = 5000
-_LOOK_AGAIN_S = 0.001  # Redis looks after everything that it has read
-_HOLD_TIMES = 2  # so many of them a master holds its clients back at most
+_LOOK_AGAIN_S = 0.001  # Redis checks after every read
+_HOLD_TIMES = 2  # a master pauses writes for at most this many timeouts
 
 
 def reset(membership: Membership) -> None:
-    """There is none under way, or no more."""
+    """Clear the manual failover state, and unpause writes if they were paused."""
     cluster = membership.cluster
     if cluster.handover.replica is not None:
         membership.host.let_writes_go()
@@ -33,18 +33,18 @@ def reset(membership: Membership) -> None:
 
 
 def begin(membership: Membership) -> None:
-    """This replica wants to take over."""
+    """Start a manual failover on this replica."""
     reset(membership)
     membership.cluster.handover.ends = membership.host.now_ms() + TIMEOUT_MS
 
 
 def ask_master(membership: Membership, master: Member) -> None:
-    """Ask the master to hold its clients back."""
+    """Ask the master to pause writes."""
     membership.links.send(master.link, Message(Kind.MFSTART, membership.header()))
 
 
 def asked(membership: Membership, replica: Member, link: Link) -> None:
-    """A replica of this master wants to take over."""
+    """Handle MFSTART from one of this master's replicas: pause writes and report the offset."""
     reset(membership)
     cluster, now = membership.cluster, membership.host.now_ms()
     cluster.handover.ends = now + TIMEOUT_MS
@@ -55,7 +55,7 @@ def asked(membership: Membership, replica: Member, link: Link) -> None:
 
 
 def master_stands(membership: Membership, offset: int) -> None:
-    """The master holds its clients back, and its stream goes no further than this."""
+    """Record the final replication offset of the paused master."""
     handover = membership.cluster.handover
     if handover.offset == -1:
         handover.offset = offset
@@ -66,7 +66,7 @@ def master_stands(membership: Membership, offset: int) -> None:
 
 
 def go_on(membership: Membership) -> None:
-    """Let the election begin once this replica has all that its master has."""
+    """Allow the election to start once this replica has reached the master's offset."""
     handover = membership.cluster.handover
     if not handover.ends or handover.can_start or handover.offset == -1:
         return
@@ -77,7 +77,7 @@ def go_on(membership: Membership) -> None:
         )
         membership.want(Todo.FAILOVER)
     elif not handover.is_looking:
-        # The master's clients wait meanwhile, so this cannot be left to the next tenth of a second.
+        # The master's clients are paused, so do not wait 100 ms for the next cron run.
         def look() -> None:
             handover.is_looking = False
             if not membership.host.asleep:
@@ -88,7 +88,7 @@ def go_on(membership: Membership) -> None:
 
 
 def check_timeout(membership: Membership) -> None:
-    """Give it up when it has taken too long."""
+    """Abort a manual failover that has timed out."""
     handover = membership.cluster.handover
     if handover.ends and handover.ends < membership.host.now_ms():
         membership.host.log.warning("Manual failover timed out.")

@@ -1,6 +1,6 @@
-"""What the cluster's part of a node needs of the rest of it.
+"""The interface through which the cluster logic uses the server that it runs in.
 
-The decisions know no node: they are handed a `ClusterHost`, which `node.py` is.
+The cluster logic depends only on `ClusterHost`, which `node.py` implements.
 """
 
 from __future__ import annotations
@@ -16,56 +16,56 @@ if TYPE_CHECKING:
 
 
 class ClusterHost(Host, Protocol):
-    """A node that belongs to a cluster."""
+    """The server that hosts a cluster member."""
 
     @property
     def config(self) -> Config:
-        """Its directives."""
+        """The node's configuration."""
         ...
 
     @property
     def asleep(self) -> bool:
-        """Whether it stands still, and hears nobody."""
+        """Whether the node is suspended and processes no input."""
         ...
 
     @property
     def cron(self) -> Cron:
-        """Its own periodic work, which may be paused."""
+        """The server cron, which may be paused."""
         ...
 
     @property
     def defers_messages(self) -> bool:
-        """Whether messages of other nodes have to wait until its data are loaded."""
+        """Whether bus messages must wait until the node has loaded its data."""
         ...
 
     @property
     def is_busy(self) -> bool:
-        """Whether it loads data or runs a slow script: it answers pings, but no timer goes off."""
+        """Whether a load or slow script is running: pings are answered, but timers do not fire."""
         ...
 
     @property
     def tls(self) -> Tls:
-        """What its encrypted connections are made with."""
+        """The node's TLS contexts."""
         ...
 
     def stream_offset(self) -> int:
-        """How far it is in the replication stream, in bytes."""
+        """Return the node's replication offset."""
         ...
 
     def silence_ms(self) -> int:
-        """How long it has heard nothing of its master's stream."""
+        """Return the milliseconds since the last contact with the master's replication stream."""
         ...
 
     def follow(self, host: str, port: int) -> None:
-        """Copy the data of this master from now on."""
+        """Start replicating from this master."""
         ...
 
     def follows_somebody(self) -> bool:
-        """Whether it copies a master's data."""
+        """Return whether the node is replicating from a master."""
         ...
 
     def lead(self) -> None:
-        """Keep the data, and copy nobody's any more."""
+        """Stop replicating and become a master, keeping the data."""
         ...
 
     def empty(self) -> None:
@@ -73,33 +73,33 @@ class ClusterHost(Host, Protocol):
         ...
 
     def hold_writes(self, until_ms: int) -> None:
-        """Let clients wait that want to write, until a time at most."""
+        """Pause writing clients, at most until the given Unix time in milliseconds."""
         ...
 
     def let_writes_go(self) -> None:
-        """Hold them back no longer."""
+        """End the pause of writing clients."""
         ...
 
     def count_keys(self, slot: int) -> int:
-        """How many keys of a slot it has."""
+        """Return the number of keys in a slot."""
         ...
 
     def delete_keys(self, slot: int) -> None:
-        """Delete all keys of a slot, and tell replicas."""
+        """Delete all keys in a slot, and propagate the deletions."""
         ...
 
     def leave_channels(self, some: int) -> None:
-        """End the subscriptions to the shard channels of these slots."""
+        """Unsubscribe all clients from the shard channels in these slots."""
         ...
 
     def take_published(self, channel: bytes, payload: bytes, *, shard: bool) -> None:
-        """Hand a message on that was published at another node."""
+        """Deliver a message that was published on another node to local subscribers."""
         ...
 
     def release_waiting(self) -> None:
-        """Send on clients that wait for a key which lies elsewhere now."""
+        """Redirect the clients that are blocked on a key that this node no longer serves."""
         ...
 
     def save_nodes(self, *, sync: bool) -> None:
-        """Write what is known of the cluster into its file; the node ends if that fails."""
+        """Write the cluster state to `nodes.conf`; the node exits if that fails."""
         ...

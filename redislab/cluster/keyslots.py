@@ -1,7 +1,7 @@
-"""Which keys are in a slot.
+"""An on-demand index from hash slots to keys.
 
-Redis keeps a list for each slot, at every write. Only who moves slots asks for it, so here it is
-made when it is asked for, and kept up to date as long as somebody goes on asking.
+Redis updates a per-slot list on every write. Only slot migration needs it, so this index is built
+on first use and maintained only as long as it keeps being used.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ KEPT_SECONDS = 10.0
 
 
 class KeySlots:
-    """The keys of one node by slot."""
+    """The keys of one node, indexed by slot."""
 
     def __init__(self, node: Node) -> None:
         self._node = node
@@ -30,17 +30,17 @@ class KeySlots:
         self._asked_at = 0.0
 
     def keys(self, slot: int, most: int | None = None) -> list[bytes]:
-        """The keys of a slot, or `most` of them, the newest first, as Redis lists them."""
+        """Return the keys in a slot, up to `limit`, newest first as in Redis."""
         database = self._node.engine.databases[0]
         found, values = self._index(database).get(slot, {}), database.values
         return list(islice(filter(values.__contains__, reversed(found)), most))
 
     def count(self, slot: int) -> int:
-        """How many keys a slot has."""
+        """Return the number of keys in a slot."""
         return len(self.keys(slot))
 
     def used(self) -> list[int]:
-        """The slots that have keys."""
+        """Return the slots that contain keys, in ascending order."""
         database = self._node.engine.databases[0]
         return sorted({key_slot(key) for key in database.values})
 
@@ -59,14 +59,14 @@ class KeySlots:
         if self._slots is None or database.index:
             return
         if event == REPLACED:
-            self._values = None  # all keys go or come: begin anew at the next question
+            self._values = None  # the whole database changed, so rebuild on next use
         elif key in database.values:
             self._slots[key_slot(key)][key] = None
         else:
             self._slots[key_slot(key)].pop(key, None)
 
     def _forget(self) -> None:
-        """Nobody has asked for a while."""
+        """Drop the index if it has not been used for `INDEX_TTL_SECONDS`."""
         rest = self._asked_at + KEPT_SECONDS - self._node.loop_time()
         if rest > 0:
             self._node.call_later(rest, self._forget)

@@ -1,6 +1,6 @@
-"""Commands of a server that do less, or more, on a member of a cluster.
+"""Server commands that behave differently in cluster mode.
 
-There is one database, and what is published is heard at every node.
+There is only one database, and published messages reach every node.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ _SORT_WORDS = {b"asc": 1, b"desc": 1, b"alpha": 1, b"limit": 3, b"store": 2, b"b
 
 
 def select(c: Client, args: list[bytes]) -> Reply:
-    """SELECT index: 0 is the only one."""
+    """SELECT index: only database 0 is allowed."""
     if long_argument(args[1], -(2**31), 2**31 - 1):
         raise CommandError("ERR SELECT is not allowed in cluster mode")
     return SERVER[b"select"](c, args)
@@ -41,7 +41,7 @@ def copy(c: Client, args: list[bytes]) -> Reply:
                 continue
         elif word.lower() == b"replace":
             continue
-        database = 0  # a server refuses this word
+        database = 0  # the regular handler rejects this argument
         break
     if database:
         raise CommandError(_OTHER_DATABASE)
@@ -49,7 +49,7 @@ def copy(c: Client, args: list[bytes]) -> Reply:
 
 
 def reset(c: Client, args: list[bytes]) -> Reply:
-    """RESET: it ends READONLY and ASKING as well."""
+    """RESET: also clears READONLY and ASKING."""
     node = node_of(c)
     node.readers.pop(c, None)
     node.asking.pop(c, None)
@@ -73,13 +73,13 @@ def spublish(c: Client, args: list[bytes]) -> Reply:
 
 
 def sort(name: bytes, c: Client, args: list[bytes]) -> Reply:
-    """SORT key ...: by the values of the key itself, for other keys may be elsewhere."""
+    """SORT key ...: rejects GET and BY patterns, because other keys may be on other nodes."""
     at = 2
     while at < len(args):
         word = args[at].lower()
         length = _SORT_WORDS.get(word)
         if length is None or at + length > len(args) or (word, name) == (b"store", b"sort_ro"):
-            break  # a server refuses this word
+            break  # the regular handler rejects this argument
         if word == b"limit":
             parse_int(args[at + 1])
             parse_int(args[at + 2])
@@ -92,7 +92,7 @@ def sort(name: bytes, c: Client, args: list[bytes]) -> Reply:
 
 
 def debug(c: Client, args: list[bytes]) -> Reply:
-    """DEBUG, with two subcommands about the messages of the bus."""
+    """DEBUG, with the subcommands DROP-CLUSTER-PACKET-FILTER and CLUSTERLINK KILL."""
     membership = node_of(c).membership
     match [arg.lower() for arg in args[1:]]:
         case [b"drop-cluster-packet-filter", _]:

@@ -1,11 +1,10 @@
-"""The connections of the bus.
+"""The TCP links of the cluster bus.
 
-Each node makes one connection to each other one, on which it sends its pings and hears their pongs.
-So between two nodes there are two, and each answers for one direction. What is said in a turn
-leaves at its end, in one piece; on a connection that is still being made it waits. A connection on
-which something comes that is none of the bus is closed; one that is lost is made anew at the next
-look, a tenth of a second later. Follows the part "CLUSTER communication link" of `src/cluster.c` of
-Redis 7.0.
+Each node opens one link to every other node, on which it sends pings and receives pongs, so each
+pair of nodes has two links. Messages queued in one event loop iteration are written together at its
+end, or held until a connecting link is up. A link that receives invalid data is closed, and the
+next cron run, 100 ms later, reopens a lost link. Follows the "CLUSTER communication link" section
+of `src/cluster.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -36,7 +35,7 @@ _KINDS = frozenset(Kind)
 
 
 class Links:
-    """All connections of a node to others."""
+    """All bus links and bus listeners of a node."""
 
     def __init__(self, membership: Membership) -> None:
         self.membership = membership
@@ -46,10 +45,10 @@ class Links:
         self._unsent: dict[Link, None] = {}
 
     async def open(self, host: str, port: int) -> None:
-        """Listen for other nodes.
+        """Listen for connections from other nodes.
 
         Raises:
-            OSError: that address cannot be had.
+            OSError: The address cannot be bound.
         """
         node = self.membership.host
         context = node.tls.contexts.nodes if node.config.tls_cluster and node.tls.contexts else None
@@ -58,7 +57,7 @@ class Links:
         self._addresses.append((host, port))
 
     def listen_anew(self) -> None:
-        """Take new connections as the directives about TLS say now."""
+        """Reopen the listeners, so that new connections use the current TLS configuration."""
         self._anew = self.membership.host.loop.create_task(self._listen_anew())
 
     async def _listen_anew(self) -> None:
@@ -70,7 +69,7 @@ class Links:
             await self.open(*address)
 
     def connect(self, member: Member) -> None:
-        """Begin a connection to a member."""
+        """Start opening an outbound link to a member."""
         link = member.link = Link(self, member)
         host = self.membership.host
         source = host.config.bind_source_addr
@@ -92,7 +91,7 @@ class Links:
         link.dialing = host.loop.create_task(dial())
 
     def send(self, link: Link | None, message: Message) -> None:
-        """Say something on a connection, if there is one or one is being made."""
+        """Queue a message on a link that is open or connecting; do nothing if `link` is None."""
         if link is not None:
             link.outgoing.append(encode(message))
             self._unsent[link] = None
@@ -101,7 +100,7 @@ class Links:
             self.membership.end_turn_soon()
 
     def flush(self) -> None:
-        """Send what was said; what waits for a connection leaves with the greeting on it."""
+        """Write the queued messages; those on a connecting link go out with its first ping."""
         unsent, self._unsent = self._unsent, {}
         for link in unsent:
             if link.transport is not None and link.outgoing:
@@ -109,7 +108,7 @@ class Links:
                 link.outgoing.clear()
 
     def close(self, link: Link | None) -> None:
-        """Hang up."""
+        """Close a link, if there is one."""
         if link is None:
             return
         self.lost(link)
@@ -119,7 +118,7 @@ class Links:
             link.dialing.cancel()
 
     def lost(self, link: Link) -> None:
-        """A connection is there no more."""
+        """Remove a closed link from the registry and from its member."""
         self.all.pop(link, None)
         self._unsent.pop(link, None)
         member, link.member = link.member, None
@@ -130,12 +129,12 @@ class Links:
                 member.inbound = None
 
     def resume(self) -> None:
-        """The node has stood still, and serves again."""
+        """Resume all links after the node was suspended."""
         for link in list(self.all):
             link.resume()
 
     def stop(self) -> None:
-        """The node ends."""
+        """Close all listeners and links at shutdown."""
         for server in self._servers:
             server.close()
         for member in self.membership.cluster.members.values():
@@ -145,13 +144,13 @@ class Links:
 
 
 class Link(asyncio.Protocol):
-    """One connection.
+    """One cluster bus connection.
 
     Attributes:
-        member: who is at the other end; None until an inbound one has said so.
-        is_inbound: whether the other end has made it.
-        created: when, in milliseconds since the epoch.
-        outgoing: what was said in this turn, or since it began to be made.
+        member: The peer; None until the peer of an inbound link has identified itself.
+        is_inbound: Whether the peer opened the connection.
+        created: The creation time, in Unix milliseconds.
+        outgoing: The messages queued in this loop iteration, or while connecting.
     """
 
     def __init__(self, links: Links, member: Member | None) -> None:
@@ -164,20 +163,21 @@ class Link(asyncio.Protocol):
         self.dialing: asyncio.Task[None] | None = None
         self._reader = BusReader()
         self._has_greeted = False
-        self._held = b""  # what has come while the node stood still
+        self._held = b""  # received while the node was suspended
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Somebody has connected, or this node has."""
+        """Register the link and, if it is outbound, send the first ping."""
         self.transport = cast("asyncio.Transport", transport)
         self.links.all[self] = None
         if not self.links.membership.host.asleep:
             self._greet()
 
     def resume(self) -> None:
-        """The node serves again: see what has come meanwhile."""
+        """Resume reading, and process the data received while the node was suspended."""
         if self.transport is None or self.transport.is_closing():
             return
-        # The other end may have hung up: uvloop refuses then, and tells of the end a turn later.
+        # If the peer has disconnected, uvloop raises here and reports the close in the next
+        # iteration.
         with suppress(RuntimeError):
             self.transport.resume_reading()
         self._greet()
@@ -186,7 +186,7 @@ class Link(asyncio.Protocol):
             self.data_received(held)
 
     def _greet(self) -> None:
-        """Introduce this node at once: a ping that waits is what a failure is seen by."""
+        """Send the first PING or MEET, keeping an older pending ping's time for the timeout."""
         member = self.member
         if member is None or self.is_inbound or self._has_greeted:
             return
@@ -198,7 +198,7 @@ class Link(asyncio.Protocol):
         member.flags &= ~Flag.MEET
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """It has ended."""
+        """Unregister the link, and log if a message was truncated."""
         if self._reader.missing and self in self.links.all:
             self.links.membership.host.log.notice(
                 f"A message of the Cluster bus was cut short: {self._reader.missing} bytes are "
@@ -207,7 +207,7 @@ class Link(asyncio.Protocol):
         self.links.lost(self)
 
     def data_received(self, data: bytes) -> None:
-        """Messages, or a part of one."""
+        """Parse and process bus messages, or buffer them while the node cannot."""
         membership = self.links.membership
         if membership.host.asleep or membership.host.defers_messages:
             self._held += data
@@ -224,7 +224,7 @@ class Link(asyncio.Protocol):
             self.links.close(self)
 
     def _take(self, raw: bytes) -> None:
-        """One message; one that makes no sense is counted and logged, and ends the connection."""
+        """Count and process one message; an invalid one is logged and closes the link."""
         membership = self.links.membership
         kind, received = kind_of(raw), membership.cluster.received
         if kind in _KINDS:
@@ -235,19 +235,19 @@ class Link(asyncio.Protocol):
         try:
             message = decode(raw)
         except InvalidError as invalid:
-            # Real ones go on. But whoever sends this is no node, or one that cannot be followed.
+            # Redis keeps the link open, but such a peer is either not a node or incompatible.
             membership.host.log.warning(str(invalid))
             self.links.close(self)
             return
         receive(membership, self, message)
 
     def name(self, which: str) -> str:
-        """The IP address of an end: "peername" or "sockname"; empty if that is not known."""
+        """Return the IP address for "peername" or "sockname"; empty if unknown."""
         address: Any = self.transport and self.transport.get_extra_info(which)
         return str(address[0]) if address else ""
 
     @property
     def unsent_bytes(self) -> int:
-        """How much of what was said the other end has not taken."""
+        """The number of bytes that are queued or still in the transport's write buffer."""
         waiting = sum(map(len, self.outgoing))
         return waiting + (self.transport.get_write_buffer_size() if self.transport else 0)

@@ -1,4 +1,4 @@
-"""`redislab server`: a node as a program, a member of a cluster if its configuration says so."""
+"""The `redislab server` command: run a standalone or cluster node, as configured."""
 
 from __future__ import annotations
 
@@ -16,16 +16,16 @@ if TYPE_CHECKING:
 
 
 def make_node(config: Config, environment: Environment) -> Node:
-    """A node of the kind that `cluster-enabled` asks for."""
+    """Create a `ClusterNode` if `cluster-enabled` is set, otherwise a plain `Node`."""
     kind = ClusterNode if config.cluster_enabled else Node
     return kind(config, environment)
 
 
 def main(argv: list[str]) -> int:
-    """Run a node until it is told to stop.
+    """Run a node until it is shut down.
 
     Args:
-        argv: what redis-server takes: `[redis.conf] [--directive value ...]`.
+        argv: The arguments of redis-server: `[redis.conf] [--directive value ...]`.
 
     Returns:
         The exit code: 0 after a clean stop, 1 for a bad configuration or an address in use.

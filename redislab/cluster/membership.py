@@ -1,9 +1,10 @@
-"""One node's membership in its cluster: what it knows, who it runs on, and whom it talks to.
+"""A node's cluster membership: its cluster state, its host server and its bus links.
 
-All functions of this package that act are given a `Membership`. What has to be done once for all
-messages at hand, such as saving the file or judging the state, is asked for with `want`; it is done
-at the end of the turn, before anything that was said leaves. So no node hears of an epoch or a vote
-that is not on the disk. Follows `clusterBeforeSleep` in `src/cluster.c` of Redis 7.0.
+Every function in this package with side effects takes a `Membership`. Work that is needed once per
+batch of messages, such as saving `nodes.conf` or updating the cluster state, is requested with
+`do_before_sleep`. It runs at the end of the event loop iteration, before any queued message is
+sent, so no peer learns of an epoch or a vote that is not on disk. Follows `clusterBeforeSleep` in
+`src/cluster.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -20,18 +21,18 @@ if TYPE_CHECKING:
 
 _FORGOTTEN_MS = 60_000
 BUS_PORT_DISTANCE = 10_000
-"""The port for nodes is so much higher than that for clients, unless `cluster-port` differs."""
+"""The bus port is the client port plus this offset, unless `cluster-port` is set."""
 
 
 class Membership:
-    """See above.
+    """The cluster state, host and links of one node, with the operations on its members.
 
     Attributes:
-        host: the node.
-        cluster: what it knows.
-        links: its connections to other nodes.
-        address: what its messages say of it: host, port, bus port, plain port (`announced.py`).
-        deaf_to: the kind of messages that it passes over (DEBUG DROP-CLUSTER-PACKET-FILTER), or -1.
+        host: The server that this member runs in.
+        cluster: The node's view of the cluster.
+        links: The bus links to other nodes.
+        address: The announced host, port, bus port and plaintext port (`announced.py`).
+        drop_packet_filter: The message type to drop (DEBUG DROP-CLUSTER-PACKET-FILTER), or -1.
     """
 
     def __init__(self, host: ClusterHost, cluster: Cluster) -> None:
@@ -47,21 +48,21 @@ class Membership:
         """`cluster-node-timeout`, in milliseconds."""
         return self.host.config.cluster_node_timeout
 
-    # -- the end of a turn -----------------------------------------------------------------------
+    # -- deferred work ---------------------------------------------------------------------------
 
     def want(self, todo: int) -> None:
-        """Have something done at the end of this turn."""
+        """Request `Todo` work for the end of this event loop iteration."""
         self.cluster.todo |= todo
         self.end_turn_soon()
 
     def end_turn_soon(self) -> None:
-        """There is something to do or to send."""
+        """Schedule `before_sleep`, unless it is already scheduled."""
         if not self._turn_ends:
             self._turn_ends = True
             self.host.loop.call_soon(self.end_turn)
 
     def end_turn(self) -> None:
-        """Do what was asked for, then send what was said."""
+        """Do the requested work, then send the queued messages."""
         self._turn_ends = False
         if self.cluster.todo:
             self._do_wanted()
@@ -71,7 +72,7 @@ class Membership:
         cluster = self.cluster
         todo, cluster.todo = cluster.todo, 0
         if self.host.is_busy:
-            # No node is promoted with half of its data. The next look goes on with that.
+            # Never promote a node with partly loaded data; a later cron run continues the failover.
             todo &= ~(Todo.HANDOVER | Todo.FAILOVER)
         if todo & Todo.HANDOVER:
             if cluster.myself.is_replica:
@@ -85,26 +86,26 @@ class Membership:
         cluster.todo &= Todo.HANDOVER | Todo.FAILOVER
         if todo & Todo.SAVE:
             self.host.save_nodes(sync=bool(todo & Todo.SYNC))
-        if cluster.todo:  # what was done has led to more
+        if cluster.todo:  # this work has requested more
             self.end_turn_soon()
 
     # -- members ---------------------------------------------------------------------------------
 
     def make_member(self, flags: int, name: str = "") -> Member:
-        """Add a member; one without a name gets a random one until it has introduced itself."""
+        """Add a member; without a name, it gets a random ID until its handshake completes."""
         name = name or f"{self.host.random.getrandbits(160):040x}"
         member = Member(name, flags, self.host.now_ms())
         self.cluster.members[name] = member
         return member
 
     def rename(self, member: Member, name: str) -> None:
-        """A member has told its name."""
+        """Change a member's node ID."""
         del self.cluster.members[member.name]
         member.name = name
         self.cluster.members[name] = member
 
     def remove(self, member: Member) -> None:
-        """Know a member no longer."""
+        """Remove a member, with its slots, failure reports and links."""
         cluster = self.cluster
         for way in (cluster.importing, cluster.migrating):
             for slot in [slot for slot, other in way.items() if other is member]:
@@ -121,26 +122,26 @@ class Membership:
         self.links.close(member.inbound)
 
     def forget(self, member: Member) -> None:
-        """CLUSTER FORGET: remove a member, and do not believe for a minute who tells of it."""
+        """CLUSTER FORGET: remove a member, and ignore gossip about it for one minute."""
         self.cluster.forgotten[member.name] = self.host.now_ms() + _FORGOTTEN_MS
         self.remove(member)
 
     def is_forgotten(self, name: str) -> bool:
-        """Whether a member was removed not long ago."""
+        """Return whether a node ID is still blacklisted by CLUSTER FORGET."""
         now, forgotten = self.host.now_ms(), self.cluster.forgotten
         for each in [each for each, until in forgotten.items() if until < now]:
             del forgotten[each]
         return name in forgotten
 
     def release(self, some: int) -> None:
-        """Let nobody serve these slots; here, their channels have no subscribers any more."""
+        """Mark these slots as unassigned, and close their shard channels on this node."""
         mine = self.cluster.my_master.slots & some
         if mine:
             self.host.leave_channels(mine)
         slots.give(self.cluster, None, some)
 
     def make_master(self, member: Member) -> None:
-        """A member is a master now."""
+        """Mark a member as a master."""
         if member.is_master:
             return
         if member.master is not None:
@@ -151,7 +152,7 @@ class Membership:
         self.want(Todo.SAVE | Todo.UPDATE_STATE)
 
     def follow(self, master: Member) -> None:
-        """Become a replica of a member, without slots."""
+        """Make this node, which must have no slots, a replica of a member."""
         cluster = self.cluster
         myself = cluster.myself
         assert master is not myself, "a node does not follow itself"
@@ -165,10 +166,10 @@ class Membership:
         self.host.follow(master.host, master.port)
         handover.reset(self)
 
-    # -- what is said ----------------------------------------------------------------------------
+    # -- outgoing messages -----------------------------------------------------------------------
 
     def header(self, marks: int = 0) -> Header:
-        """What this node tells of itself in each message."""
+        """Build the header that describes this node in every bus message."""
         cluster = self.cluster
         myself, master = cluster.myself, cluster.my_master
         if cluster.handover.ends and myself.is_master:
@@ -187,7 +188,7 @@ class Membership:
         )
 
     def broadcast(self, message: Message) -> None:
-        """Tell every member that is connected and known by name."""
+        """Send a message to every connected member that has completed its handshake."""
         for member in self.cluster.members.values():
             if not member.flags & (Flag.MYSELF | Flag.HANDSHAKE):
                 self.links.send(member.link, message)

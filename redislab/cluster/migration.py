@@ -1,9 +1,10 @@
-"""A slot on its way from one master to another, as a table.
+"""The state machine of a hash slot during migration between masters.
 
-Each master has a state of its own for a slot, and CLUSTER SETSLOT changes it. In a move the target
-goes from `ELSEWHERE` over `IMPORTING` to `OWNED`, and the source from `OWNED` over `MIGRATING` to
-`ELSEWHERE`. Nobody else is told of the two states in the middle, not even their replicas. The book
-draws its picture from `TABLE`. Follows SETSLOT in `clusterCommand`, `src/cluster.c` of Redis 7.0.
+Each master has its own state for a slot, which CLUSTER SETSLOT changes. In a migration, the target
+goes from `ELSEWHERE` through `IMPORTING` to `OWNED`, and the source from `OWNED` through
+`MIGRATING` to `ELSEWHERE`. No other node learns of the two intermediate states, not even their
+replicas. The book draws its diagram from `TRANSITIONS`. Follows SETSLOT in `clusterCommand`,
+`src/cluster.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -16,7 +17,7 @@ if TYPE_CHECKING:
 
 
 class SlotState(Enum):
-    """What a slot is to one master."""
+    """The state of a slot on one master."""
 
     ELSEWHERE = "elsewhere"
     IMPORTING = "importing"
@@ -60,8 +61,10 @@ TABLE: dict[SlotState, dict[SetSlot, SlotState]] = {
         SetSlot.MIGRATING: SlotState.MIGRATING,
     },
 }
-"""Where each form leads; one that is missing is refused. NODE does not take a slot from an owner,
-nor end its migration, while that has keys in it."""
+"""The next state for each form of SETSLOT; a form that is not listed is rejected.
+
+NODE neither takes a slot from its owner nor ends its migration while the owner has keys in it.
+"""
 
 ANSWERS = {
     SlotState.ELSEWHERE: "answers MOVED",
@@ -69,7 +72,7 @@ ANSWERS = {
     SlotState.OWNED: "serves every key",
     SlotState.MIGRATING: "ASK for a missing key",
 }
-"""What a client gets in each state; `routing.py` decides it."""
+"""A description of how clients are served in each state; `routing.py` implements it."""
 
 _REFUSALS = {
     SetSlot.MIGRATING: "ERR I'm not the owner of hash slot {}",
@@ -78,12 +81,12 @@ _REFUSALS = {
 
 
 def state_of(cluster: Cluster, slot: int) -> SlotState:
-    """What a slot is to this node now."""
+    """Return the state of a slot on this node."""
     if cluster.owners[slot] is cluster.myself:
         return SlotState.MIGRATING if slot in cluster.migrating else SlotState.OWNED
     return SlotState.IMPORTING if slot in cluster.importing else SlotState.ELSEWHERE
 
 
 def refusal(cluster: Cluster, slot: int, form: SetSlot) -> str:
-    """The error for a form of SETSLOT that the slot's state does not allow; else empty."""
+    """Return the error if the slot's state does not allow this SETSLOT form, else ""."""
     return "" if form in TABLE[state_of(cluster, slot)] else _REFUSALS[form].format(slot)

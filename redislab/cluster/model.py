@@ -1,9 +1,9 @@
-"""What one node knows of its cluster, as plain data.
+"""A node's view of the cluster, as plain data.
 
-`Cluster` is `clusterState` of `src/cluster.h` in Redis 7.0, and `Member` is `clusterNode`. Members
-refer to each other, so a set of slots is an integer (bit `n` for slot `n`) and a member is compared
-by identity. Times are milliseconds since the epoch, 0 for never. Who changes the state is
-elsewhere; here are the questions that everybody asks.
+`Cluster` is `clusterState` of `src/cluster.h` in Redis 7.0, and `Member` is `clusterNode`. A set of
+slots is an integer bitmap (bit `n` for slot `n`). Members refer to each other, so they are compared
+by identity. Times are Unix milliseconds, with 0 for never. This module has the data and common
+queries; the logic that changes the state is in other modules.
 """
 
 from __future__ import annotations
@@ -20,29 +20,29 @@ if TYPE_CHECKING:
 
 @dataclass(eq=False, slots=True)
 class Member:
-    """A node of the cluster, this one included.
+    """A node of the cluster, possibly this one.
 
     Attributes:
-        name: its id, 40 hexadecimal digits; a random one until it has introduced itself.
-        flags: what it is, and how it seems to be.
-        created: when this node first heard of it.
-        host: its IP address; empty if unknown.
-        port, bus_port, plain_port: for clients, for nodes, for clients without TLS.
-        hostname: that it announces.
-        config_epoch: of its slots. Whoever claims a slot with the greater one has it.
-        slots: that it serves.
-        master: whose replica it is.
-        replicas: its own.
-        ping_sent: since when a ping waits for its answer.
-        pong_received: when the last pong came, or another node said so.
-        data_received: when anything came from it.
-        failed_at: when it was taken to have failed.
-        voted_at: when this node last voted for one of its replicas.
-        orphaned_at: since when it has had no replica that works.
-        offset: how far it is in the replication stream, as it said last.
-        reports: who says that it does not answer, and when they said so last.
-        link: the connection that this node has made to it.
-        inbound: the one that it has made.
+        name: The node ID, 40 hexadecimal digits; random until the handshake completes.
+        flags: The node's role and health flags.
+        created: When this node first learned of it.
+        host: Its IP address; empty if unknown.
+        port, bus_port, plain_port: Its client port, bus port and non-TLS client port.
+        hostname: Its announced hostname.
+        config_epoch: The epoch of its slot claims; the higher epoch wins a conflict.
+        slots: The bitmap of the slots that it serves.
+        master: Its master, if it is a replica.
+        replicas: Its replicas.
+        ping_sent: When the pending ping was sent.
+        pong_received: When its last pong arrived, here or according to gossip.
+        data_received: When any data last arrived from it.
+        failed_at: When it was marked FAIL.
+        voted_at: When this node last voted for one of its replicas.
+        orphaned_at: Since when it has had no working replica.
+        offset: Its last reported replication offset.
+        reports: The failure reports about it: the time of each reporter's latest one.
+        link: The outbound link to it.
+        inbound: The inbound link from it.
     """
 
     name: str
@@ -70,31 +70,31 @@ class Member:
 
     @property
     def is_master(self) -> bool:
-        """Whether it is a master, as far as is known."""
+        """Whether the member is flagged as a master."""
         return bool(self.flags & Flag.MASTER)
 
     @property
     def is_replica(self) -> bool:
-        """Whether it is a replica."""
+        """Whether the member is flagged as a replica."""
         return bool(self.flags & Flag.REPLICA)
 
     @property
     def in_handshake(self) -> bool:
-        """Whether it has yet to introduce itself."""
+        """Whether the handshake with the member is still in progress."""
         return bool(self.flags & Flag.HANDSHAKE)
 
     @property
     def is_suspected(self) -> bool:
-        """Whether it does not answer this node: PFAIL."""
+        """Whether the member is flagged PFAIL: it does not answer this node."""
         return bool(self.flags & Flag.PFAIL)
 
     @property
     def has_failed(self) -> bool:
-        """Whether most masters agree that it does not answer: FAIL."""
+        """Whether the member is flagged FAIL: a majority of masters cannot reach it."""
         return bool(self.flags & Flag.FAIL)
 
     def port_for(self, *, plain: bool) -> int:
-        """The port for clients: the one without TLS for those that speak it in a TLS cluster."""
+        """Return the client port, or the non-TLS one for a plaintext client of a TLS cluster."""
         return (plain and self.plain_port) or self.port
 
     def __repr__(self) -> str:
@@ -102,7 +102,7 @@ class Member:
 
 
 class Todo:
-    """What is done once, when the messages at hand have been dealt with and before any is sent."""
+    """Flags for work to do after a batch of messages, before any is sent (`CLUSTER_TODO_...`)."""
 
     FAILOVER = 1
     UPDATE_STATE = 2
@@ -112,7 +112,7 @@ class Todo:
 
 
 class Stage(Enum):
-    """How far a replica is with its own election."""
+    """The state of a replica's election."""
 
     NONE = "none"
     DELAYED = "delayed"
@@ -122,16 +122,16 @@ class Stage(Enum):
 
 @dataclass(slots=True)
 class Election:
-    """A replica's attempt to be elected in its master's place.
+    """A replica's attempt to be elected as the new master.
 
     Attributes:
-        stage: how far it is.
-        starts_at: when votes are asked for.
-        rank: how many replicas of the same master have more of its data.
-        epoch: of the election.
-        votes: from masters with slots.
-        hindrance: why there is no failover, as it was logged last.
-        told_at: when that was.
+        stage: The election's state.
+        starts_at: When to request votes.
+        rank: The number of sibling replicas with a higher replication offset.
+        epoch: The epoch of the election.
+        votes: The number of votes received from masters with slots.
+        stall_reason: The most recent reason that the failover cannot proceed.
+        logged_at: When that reason was last logged.
     """
 
     stage: Stage = Stage.NONE
@@ -145,14 +145,14 @@ class Election:
 
 @dataclass(slots=True)
 class Handover:
-    """CLUSTER FAILOVER: a master that works hands over to one of its replicas.
+    """The state of a manual failover (CLUSTER FAILOVER).
 
     Attributes:
-        ends: when it is given up; 0 if there is none under way.
-        can_start: the replica has all that the master has, or does not have to.
-        replica: who takes over, for the master.
-        offset: of the master since it holds its clients back, for the replica; -1 if unknown.
-        is_looking: the replica will soon compare that with its own offset again.
+        deadline: When the attempt times out; 0 if none is in progress.
+        can_start: Whether the replica has caught up with the master, or does not need to.
+        replica: On the master, the replica that is taking over.
+        offset: On the replica, the paused master's replication offset; -1 if unknown.
+        recheck_scheduled: Whether the replica will soon compare the offsets again.
     """
 
     ends: int = 0
@@ -167,24 +167,23 @@ class Cluster:
     """The cluster as one node sees it.
 
     Attributes:
-        myself: this node.
-        members: all nodes by name, in the order in which they were heard of.
-        current_epoch: the greatest epoch that was seen.
-        last_vote_epoch: the epoch of the last vote.
-        is_ok: whether clients are served.
-        size: how many masters have slots: those who vote.
-        owners: who serves each slot.
-        migrating, importing: slots on their way, and where to or from.
-        unclaimed: slots whose owner does not claim them any more.
-        forgotten: names of removed nodes, and until when nobody is to bring them back.
-        election, handover: see there.
-        orphans: how many masters had no replica that works at the last look.
-        suspects: how many nodes were PFAIL at the last look.
-        minority_at: when this node last could not reach most masters.
-        first_judged: when the state was first asked for.
-        sent, received: messages by kind.
-        dropped_links: how many connections held too much that was not read.
-        todo: see there.
+        myself: This node.
+        members: All nodes by node ID, in order of discovery.
+        current_epoch: The highest epoch seen.
+        last_vote_epoch: The epoch of this node's last vote.
+        is_ok: Whether the cluster state is ok, so that clients are served.
+        size: The number of masters with slots, which are the voters.
+        owners: The owner of each slot.
+        migrating, importing: The slots being migrated, with their target or source.
+        unclaimed: The bitmap of slots that their owner no longer claims.
+        forgotten: The IDs of forgotten nodes, with the expiry of their blacklisting.
+        election, manual_failover: The state of this node's election and manual failover.
+        suspects: The number of PFAIL nodes at the last cron run.
+        minority_at: When this node was last unable to reach a majority of masters.
+        first_update_at: When the cluster state was first evaluated.
+        sent, received: Message counts by type.
+        dropped_links: The number of links closed for exceeding the send buffer limit.
+        todo: The pending `Todo` flags.
     """
 
     myself: Member
@@ -213,27 +212,27 @@ class Cluster:
 
     @property
     def my_master(self) -> Member:
-        """Who has the slots that this node serves or copies."""
+        """The master of this node's shard, which may be the node itself."""
         master = self.myself.master
         return master if self.myself.is_replica and master is not None else self.myself
 
     @property
     def majority(self) -> int:
-        """How many of the masters with slots are most of them."""
+        """The quorum: a majority of the masters with slots."""
         return self.size // 2 + 1
 
     def greatest_epoch(self) -> int:
-        """The greatest epoch that any node has."""
+        """Return the highest of the current epoch and all config epochs."""
         return max(self.current_epoch, *(each.config_epoch for each in self.members.values()))
 
 
 def is_name(text: str) -> bool:
-    """Whether a node can be called so: 40 digits and small letters."""
+    """Return whether the text is a valid node ID: 40 digits and lowercase letters."""
     return len(text) == 40 and text.isascii() and text.isalnum() and text == text.lower()
 
 
 def attach(replica: Member, master: Member) -> None:
-    """Note whose replica a member is."""
+    """Record that a member is a replica of a master."""
     replica.master = master
     if replica not in master.replicas:
         master.replicas.append(replica)
@@ -241,7 +240,7 @@ def attach(replica: Member, master: Member) -> None:
 
 
 def detach(replica: Member) -> None:
-    """It is nobody's replica any more."""
+    """Remove a replica from its master."""
     master, replica.master = replica.master, None
     if master is not None and replica in master.replicas:
         master.replicas.remove(replica)

@@ -1,9 +1,8 @@
-"""A Redis node that is a member of a cluster: `cluster-enabled yes`.
+"""A Redis node in cluster mode (`cluster-enabled yes`).
 
-It is a node of `redislab.server` with more commands, a port for other nodes, and a question asked
-before every command that has keys: does it belong here? What it knows and does as a member is a
-`Membership`. Follows `clusterInit` and `verifyClusterConfigWithData` in `src/cluster.c` of Redis
-7.0.
+It extends the node of `redislab.server` with the cluster commands, a bus port, and a slot ownership
+check before every command with keys. Its cluster state and logic are in a `Membership`. Follows
+`clusterInit` and `verifyClusterConfigWithData` in `src/cluster.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -32,23 +31,23 @@ if TYPE_CHECKING:
 
 _PORT_MAX = 65535
 _HANDOVER = "failover"
-_LINK_BYTES = 1096  # of a connection of Redis at rest
+_LINK_BYTES = 1096  # the memory of an idle link in Redis
 _MOVED = b"restore-asking"
 
 
 class ClusterNode(Node):
-    """One member of a cluster.
+    """A server that is a member of a cluster.
 
     Args:
-        config: its directives.
-        environment: its clocks, random source, log and disk.
+        config: The node's configuration.
+        environment: Its clocks, random source, log and disk.
 
     Attributes:
-        membership: what it does as a member.
-        key_slots: its keys by slot.
-        asking: clients whose next command may be about a slot that is on its way here.
-        readers: clients that read from replicas.
-        one_key: names of commands with one key, right behind the name.
+        membership: Its cluster state and links.
+        key_slots: Its keys, indexed by slot.
+        asking: The clients that have sent ASKING for their next command.
+        readonly_clients: The clients that have sent READONLY.
+        single_key_commands: The names of the commands whose only key is the first argument.
     """
 
     def __init__(self, config: Config, environment: Environment) -> None:
@@ -64,7 +63,7 @@ class ClusterNode(Node):
         self.guard = self.router = Guard(self)
         self.serves_at_once = self._serves_at_once
         self.one_key = frozenset(each.name for each in self.entries if _has_one_key(each))
-        # What MIGRATE sends comes in great numbers when slots move.
+        # MIGRATE sends many RESTORE-ASKING commands during resharding, so they get the fast path.
         moved = {name: each for name, each in self.commands.items() if each.fact.name == _MOVED}
         quick = self._quick | moved | {name.upper(): each for name, each in moved.items()}
         self._quick = {name: each for name, each in quick.items() if _has_one_key(each)}
@@ -73,7 +72,7 @@ class ClusterNode(Node):
 
     @classmethod
     def handlers(cls) -> Mapping[bytes, Handler]:
-        """Those of a server, and its own."""
+        """Return the server's command handlers plus those of cluster mode."""
         from redislab.cluster import commands, limited, slotcommands
 
         own = {**commands.HANDLERS, **slotcommands.HANDLERS, **limited.HANDLERS}
@@ -81,23 +80,23 @@ class ClusterNode(Node):
 
     @property
     def cluster(self) -> Cluster:
-        """The cluster as it sees it."""
+        """This node's view of the cluster."""
         return self.membership.cluster
 
     @property
     def bus_connections(self) -> int:  # type: ignore[override]
-        """Two with each other node, one of either's making."""
+        """The number of bus connections: one inbound and one outbound per other node."""
         return 2 * (len(self.cluster.members) - 1)
 
     @property
     def bus_bytes(self) -> int:  # type: ignore[override]
-        """What the connections with other nodes hold, their own buffers included."""
+        """The memory used by the bus links, including their send buffers."""
         return sum(_LINK_BYTES + each.unsent_bytes for each in self.membership.links.all)
 
-    # -- life ----------------------------------------------------------------------------------
+    # -- lifecycle -----------------------------------------------------------------------------
 
     async def start_up(self) -> None:
-        """Find out who it is, listen for other nodes, and load the data."""
+        """Load `nodes.conf`, open the bus port, and load the data."""
         self._lock()
         self._remember()
         announced.follow(self.membership)
@@ -111,14 +110,15 @@ class ClusterNode(Node):
         self._match_data()
 
     def begin(self) -> None:
-        """Talk to the others from now on."""
+        """Start the cluster cron."""
         super().begin()
         Cron(self.membership).start()
 
     def _wake(self) -> None:
         super()._wake()
         if not self.asleep:
-            # Who the node stood still for has the reply before any news can change its role.
+            # Let the client that suspended the node get its reply before a message can change the
+            # role.
             self.loop.call_soon(self.membership.links.resume)
 
     def _end(self) -> None:
@@ -128,7 +128,7 @@ class ClusterNode(Node):
         super()._end()
 
     def _lock(self) -> None:
-        """See to it that no other node has the same `nodes.conf`."""
+        """Lock `nodes.conf`, so that no other node uses the same file."""
         name = self.config.cluster_config_file
         try:
             self._nodes_file = self.environment.disk.claim(self._nodes_path)
@@ -144,7 +144,7 @@ class ClusterNode(Node):
             raise ExitError(1) from failure
 
     def _remember(self) -> None:
-        """Read `nodes.conf`, or write the first one."""
+        """Read `nodes.conf`, or create it on the first start."""
         try:
             text = self.environment.disk.read(self._nodes_path)
         except OSError as failure:
@@ -196,7 +196,7 @@ class ClusterNode(Node):
                     raise ExitError(1) from failure
 
     def _match_data(self) -> None:
-        """See to it that every key it has loaded lies in a slot that it knows of."""
+        """Ensure that every loaded key is in a slot that this node owns or imports."""
         cluster = self.cluster
         if cluster.myself.is_replica:
             return
@@ -226,29 +226,29 @@ class ClusterNode(Node):
             self.save_nodes(sync=True)
 
     def forget(self, client: Client) -> None:
-        """A connection is gone."""
+        """Remove a disconnected client, including its ASKING and READONLY state."""
         super().forget(client)
         self.asking.pop(client, None)
         self.readers.pop(client, None)
 
     def is_plain_among_tls(self, client: Client) -> bool:
-        """Whether a client without TLS speaks to a cluster with it: it is told other ports."""
+        """Return whether the client uses plaintext in a TLS cluster, so it gets non-TLS ports."""
         return self.config.tls_cluster and not client.over_tls
 
     def _serves_at_once(self, client: Client, args: list[bytes]) -> bool:
-        """Whether a key lies in a slot of this node that is not on its way, or comes with it."""
+        """Return whether the key is in a stable own slot, or is being restored by MIGRATE."""
         if client in self.asking:
-            return False  # the guard has to see that it is used up
+            return False  # the guard must clear the ASKING flag
         cluster, slot = self.membership.cluster, slots.key_slot(args[1])
         if cluster.owners[slot] is cluster.myself:
             return cluster.is_ok and slot not in cluster.migrating
         return cluster.is_ok and slot in cluster.importing and args[0].lower() == _MOVED
 
-    # -- what the membership asks (`ClusterHost`) ------------------------------------------------
+    # -- `ClusterHost` implementation ------------------------------------------------------------
 
     @property
     def defers_messages(self) -> bool:
-        """Whether it is a master that loads its data at the start (`clusterAcceptHandler`).
+        """Whether the node is a master that is loading at startup (`clusterAcceptHandler`).
 
         A message could make it delete keys or sync with a new master in the middle of the load.
         """
@@ -256,36 +256,36 @@ class ClusterNode(Node):
 
     @property
     def is_busy(self) -> bool:
-        """Whether it loads data or runs a slow script."""
+        """Whether the node is loading data or running a slow script."""
         is_loading = bool(self.replication.replicaside.loading) or self.persistence.loading.running
         return is_loading or self.scripts.slow.client is not None
 
     def stream_offset(self) -> int:
-        """How far it is in the replication stream, in bytes; 0 while it is sent all data anew."""
+        """Return the replication offset; 0 for a replica that needs or is in a full sync."""
         side = self.replication.replicaside
         if self.replication.is_replica and (side.applier is None or side.step is Step.TRANSFER):
             return 0
         return self.replication.history.offset
 
     def silence_ms(self) -> int:
-        """How long it has heard nothing of its master's stream."""
+        """Return the milliseconds since the last contact with the master's replication stream."""
         side, now = self.replication.replicaside, self.loop_time()
         if side.connected and side.link is not None:
             return int(now - side.link.last_io) * 1000
         if side.down_since is None:
-            return self.now_ms()  # never
+            return self.now_ms()  # never connected
         return int(now - side.down_since) * 1000
 
     def follow(self, host: str, port: int) -> None:
-        """Copy the data of this master from now on."""
+        """Start replicating from this master."""
         self.replication.become_replica(host, port)
 
     def follows_somebody(self) -> bool:
-        """Whether it copies a master's data."""
+        """Return whether the node is replicating from a master."""
         return self.replication.is_replica
 
     def lead(self) -> None:
-        """Keep the data, and copy nobody's any more."""
+        """Stop replicating and become a master, keeping the data."""
         self.replication.become_master()
 
     def empty(self) -> None:
@@ -294,19 +294,19 @@ class ClusterNode(Node):
             database.clear()
 
     def hold_writes(self, until_ms: int) -> None:
-        """Let clients wait that want to write, until a time at most."""
+        """Pause writing clients, at most until the given Unix time in milliseconds."""
         self.pause((until_ms - self.now_ms()) / 1000, "write", _HANDOVER)
 
     def let_writes_go(self) -> None:
-        """Hold them back no longer."""
+        """End the pause of writing clients."""
         self.unpause(_HANDOVER)
 
     def count_keys(self, slot: int) -> int:
-        """How many keys of a slot it has."""
+        """Return the number of keys in a slot."""
         return self.key_slots.count(slot)
 
     def delete_keys(self, slot: int) -> None:
-        """Delete all keys of a slot, and tell replicas."""
+        """Delete all keys in a slot, and propagate the deletions."""
         database = self.engine.databases[0]
         for key in self.key_slots.keys(slot):
             database.remove(key)
@@ -318,17 +318,17 @@ class ClusterNode(Node):
         self.propagation.flush(together=False)
 
     def leave_channels(self, some: int) -> None:
-        """End the subscriptions to the shard channels of these slots."""
+        """Unsubscribe all clients from the shard channels in these slots."""
         gone = [name for name in self.pubsub.shard_channels if some >> slots.key_slot(name) & 1]
         for channel in gone:
             self.pubsub.close_shard_channel(channel)
 
     def take_published(self, channel: bytes, payload: bytes, *, shard: bool) -> None:
-        """Hand a message on that was published at another node."""
+        """Deliver a message that was published on another node to local subscribers."""
         (self.pubsub.publish_shard if shard else self.pubsub.publish)(channel, payload)
 
     def pass_on(self, channel: bytes, payload: bytes, *, shard: bool) -> None:
-        """Tell other nodes what was published here: all of them, or those of the same shard."""
+        """Forward a published message to all other nodes, or only to those of this shard."""
         kind = Kind.PUBLISHSHARD if shard else Kind.PUBLISH
         membership = self.membership
         message = Message(kind, membership.header(), channel=channel, payload=payload)
@@ -341,21 +341,21 @@ class ClusterNode(Node):
                 membership.links.send(member.link, message)
 
     def release_waiting(self) -> None:
-        """Send on clients that wait for a key which lies elsewhere now."""
+        """Redirect the clients that are blocked on a key that this node no longer serves."""
         if len(self.blocking):
             self.guard.release_waiting()
 
     def write_nodes(self, *, sync: bool) -> None:
-        """Write what it knows of the cluster into its file, and wait for the medium if `sync`.
+        """Write the cluster state to `nodes.conf`, and fsync it if `sync` is set.
 
         Raises:
-            OSError: that cannot be done; the old file is there as it was.
+            OSError: The write failed; the old file is intact.
         """
         if self._nodes_file is not None and not self.stopping:
             self._nodes_file.rewrite(nodesfile.write(self.cluster), sync=sync)
 
     def save_nodes(self, *, sync: bool) -> None:
-        """The same, and end if it cannot be done."""
+        """Write `nodes.conf`, and exit if that fails."""
         try:
             self.write_nodes(sync=sync)
         except OSError:
@@ -364,6 +364,6 @@ class ClusterNode(Node):
 
 
 def _has_one_key(entry: Entry) -> bool:
-    """Whether a command has one key, right behind its name, whatever else it is given."""
+    """Return whether a command always has exactly one key, as its first argument."""
     fact = entry.fact
     return fact.first_key == fact.last_key == 1 and "movablekeys" not in fact.flags

@@ -1,9 +1,9 @@
-"""`nodes.conf`, which is also what CLUSTER NODES answers: a line for each node.
+"""Read and write `nodes.conf`, whose format is also that of CLUSTER NODES: one line per node.
 
 `<name> <host>:<port>@<bus port>[,hostname] <flags> <master> <ping> <pong> <epoch> <link> <slots>`;
-in the file a last line has the epochs. Either program can be started on the other's file. Follows
-`clusterGenNodeDescription`, `clusterLoadConfig` and `clusterSaveConfig` in `src/cluster.c` of Redis
-7.0.
+the file ends with a line for the epochs. Redis and redislab can each start from the other's file.
+Follows `clusterGenNodeDescription`, `clusterLoadConfig` and `clusterSaveConfig` in `src/cluster.c`
+of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -35,14 +35,14 @@ _ON_ITS_WAY = re.compile(r"\[(\d+)-([<>])-([0-9a-z]{40})\]")
 
 
 class CorruptError(Exception):
-    """A file that no node has written."""
+    """The `nodes.conf` file is invalid."""
 
 
 # -- writing ---------------------------------------------------------------------------------------
 
 
 def describe(cluster: Cluster, member: Member, *, plain: bool = False) -> str:
-    """The line of a node, without its end; `plain` is as in `Member.port_for`."""
+    """Return a node's line, without the newline; `plain` is as in `Member.port_for`."""
     where = f"{member.host}:{member.port_for(plain=plain)}@{member.bus_port}"
     if member.hostname:
         where += f",{member.hostname}"
@@ -84,13 +84,13 @@ def _ranges(some: int) -> str:
 
 
 def describe_all(cluster: Cluster, *, without: int = 0, plain: bool = False) -> str:
-    """The lines of all nodes but those with one of these flags."""
+    """Return the lines of all nodes, except those that have one of the `without` flags."""
     chosen = [each for each in cluster.members.values() if not each.flags & without]
     return "".join(f"{describe(cluster, each, plain=plain)}\n" for each in chosen)
 
 
 def write(cluster: Cluster) -> bytes:
-    """The whole file."""
+    """Serialize the cluster state as the contents of `nodes.conf`."""
     epochs = f"currentEpoch {cluster.current_epoch} lastVoteEpoch {cluster.last_vote_epoch}"
     text = f"{describe_all(cluster, without=Flag.HANDSHAKE)}vars {epochs}\n"
     return text.encode("utf-8", "surrogateescape")
@@ -100,15 +100,15 @@ def write(cluster: Cluster) -> bytes:
 
 
 def read(text: bytes, now: int, warn: Callable[[str], object] = lambda _line: None) -> Cluster:
-    """What a file says.
+    """Parse `nodes.conf` into a cluster state.
 
     Args:
-        text: of the file.
-        now: milliseconds since the epoch, which every time in it becomes.
-        warn: is given a line for the log about whatever is passed over.
+        text: The contents of the file.
+        now: The current Unix time in milliseconds, which replaces every time in the file.
+        warn: Called with a log line for each item that is skipped.
 
     Raises:
-        CorruptError: it makes no sense, or does not say which node is this one.
+        CorruptError: The file is malformed, or does not have exactly one `myself` node.
     """
     members: dict[str, Member] = {}
     epochs = {"currentepoch": 0, "lastvoteepoch": 0}
@@ -151,7 +151,7 @@ def read(text: bytes, now: int, warn: Callable[[str], object] = lambda _line: No
 
 
 def _member(members: dict[str, Member], name: str, now: int) -> Member:
-    """A member by its name, made if it was not heard of yet."""
+    """Return the member with this node ID, creating it on first mention."""
     if not is_name(name):
         raise CorruptError
     return members.setdefault(name, Member(name, 0, now))
@@ -184,7 +184,7 @@ def _read_member(members: dict[str, Member], fields: list[str], now: int) -> Non
 
 
 def _read_slots(cluster: Cluster, word: str, now: int) -> int:
-    """The slots that a word names; one that is on its way is noted, and not among them."""
+    """Parse a slot or range into a bitmap; record a migrating or importing slot and return 0."""
     way = _ON_ITS_WAY.fullmatch(word)
     if way is not None:
         slot, other = atoi(way[1]), _member(cluster.members, way[3], now)

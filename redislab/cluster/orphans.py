@@ -1,8 +1,8 @@
-"""A replica that is not needed moves to a master that has none.
+"""Replica migration: a spare replica moves to an orphaned master, one without replicas.
 
-Of the masters with the most replicas the replica with the smallest name goes, after the other
-master has been without one for five seconds, and only if `cluster-migration-barrier` replicas stay
-behind. Follows `clusterHandleSlaveMigration` in `src/cluster.c` of Redis 7.0.
+Among the masters with the most replicas, the replica with the smallest node ID moves. It does so
+after the orphan has had no replica for five seconds, and only if `cluster-migration-barrier`
+replicas remain. Follows `clusterHandleSlaveMigration` in `src/cluster.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -20,19 +20,19 @@ _WANTS_REPLICAS = Flag.MASTER | Flag.MIGRATE_TO
 
 
 def working_replicas(master: Member) -> int:
-    """How many replicas of a master have not failed."""
+    """Return the number of a master's replicas that are not flagged FAIL."""
     return sum(not each.has_failed for each in master.replicas)
 
 
 def is_orphan(member: Member) -> bool:
-    """Whether it is a master that works, should have replicas and has none that works."""
+    """Return whether a member is a healthy master that needs replicas and has no working one."""
     if member.flags & (_WANTS_REPLICAS | Flag.FAIL) != _WANTS_REPLICAS:
         return False
     return all(each.flags & Flag.FAIL for each in member.replicas)
 
 
 def candidate(cluster: Cluster) -> Member:
-    """Which replica goes: of the masters with most of them, the one with the smallest name."""
+    """Return the replica that should move: the smallest ID under the best-covered masters."""
     masters = [each for each in cluster.members.values() if each.is_master]
     most = max(map(working_replicas, masters), default=0)
     replicas = [
@@ -45,7 +45,7 @@ def candidate(cluster: Cluster) -> Member:
 
 
 def move_to_orphan(membership: Membership) -> None:
-    """Follow a master that has lost its replicas, if it is this node's turn."""
+    """Become a replica of an orphaned master, if this node is the candidate."""
     cluster, now = membership.cluster, membership.host.now_ms()
     mine = cluster.myself.master
     if not cluster.is_ok or mine is None:

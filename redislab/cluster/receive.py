@@ -1,8 +1,8 @@
-"""What a node does with a message of the bus.
+"""Process an incoming cluster bus message.
 
-Every message teaches something of its sender: that it is alive, its epochs, how far its data go.
-Then each kind has a function of its own, in `_BY_KIND`. A sender that is not known is believed
-nothing, but for its MEET. Follows `clusterProcessPacket` in `src/cluster.c` of Redis 7.0.
+Every message updates the sender's liveness, epochs and replication offset. Then a handler for its
+type runs (`_HANDLERS`). Messages from unknown senders are not trusted, except MEET. Follows
+`clusterProcessPacket` in `src/cluster.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ _PINGS = frozenset({Kind.PING, Kind.PONG, Kind.MEET})
 
 
 def receive(membership: Membership, link: Link, message: Message) -> None:
-    """Take one message."""
+    """Process one bus message."""
     host = membership.host
     sender = _sender(membership, link, message)
     if sender is not None:
@@ -47,7 +47,7 @@ def receive(membership: Membership, link: Link, message: Message) -> None:
 
 
 def _sender(membership: Membership, link: Link, message: Message) -> Member | None:
-    """Who it is from, as far as that one is known; an inbound connection is theirs from now on."""
+    """Return the sender if it is known, and associate a new inbound link with it."""
     if link.member is not None and not link.member.in_handshake:
         return link.member
     sender = membership.cluster.members.get(message.header.sender)
@@ -58,7 +58,7 @@ def _sender(membership: Membership, link: Link, message: Message) -> Member | No
 
 
 def _learn(membership: Membership, sender: Member, message: Message) -> None:
-    """What the header of each message says."""
+    """Update the epochs and the sender's offset from a message header."""
     cluster, header = membership.cluster, message.header
     cluster.current_epoch = max(cluster.current_epoch, header.current_epoch)
     if header.config_epoch > sender.config_epoch:
@@ -103,11 +103,11 @@ def _ping(membership: Membership, link: Link, sender: Member | None, message: Me
 
 
 def _answer(membership: Membership, link: Link, sender: Member | None, message: Message) -> None:
-    """Answer a PING or a MEET, and learn one's own address from it."""
+    """Answer a PING or MEET, learning this node's own address from the connection."""
     cluster, host = membership.cluster, membership.host
     myself, is_meet = cluster.myself, message.kind == Kind.MEET
     if (is_meet or not myself.host) and not host.config.cluster_announce_ip:
-        # Whoever meets this node reached it there, and so can others.
+        # The sender reached this node at this address, so other nodes can too.
         here = link.name("sockname")
         if here and here != myself.host:
             myself.host = here
@@ -127,10 +127,10 @@ def _answer(membership: Membership, link: Link, sender: Member | None, message: 
 def _introduced(
     membership: Membership, link: Link, sender: Member | None, message: Message
 ) -> bool:
-    """See who is at the other end of a connection that this node has made.
+    """Check the identity of the peer on an outbound link, and complete a pending handshake.
 
     Returns:
-        Whether it is still of use.
+        Whether the link is still usable.
     """
     member, header, log = link.member, message.header, membership.host.log
     if member is None:
@@ -148,7 +148,7 @@ def _introduced(
         member.flags = member.flags & ~Flag.HANDSHAKE | header.flags & _ROLES
         membership.want(Todo.SAVE)
     elif member.name != header.sender:
-        # Another node has its address now.
+        # A different node is at this member's address.
         log.debug(f"PONG contains mismatching sender ID. About node {member.name}")
         member.flags |= Flag.NOADDR
         member.host, member.port, member.bus_port, member.plain_port = "", 0, 0, 0
@@ -159,7 +159,7 @@ def _introduced(
 
 
 def _follow_address(membership: Membership, link: Link, member: Member, message: Message) -> None:
-    """Reach a member where it is now."""
+    """Update a member's address from its message, and reconnect if it has changed."""
     header, cluster = message.header, membership.cluster
     host = header.host or link.name("peername")
     there = (host, header.port, header.bus_port, header.plain_port)
@@ -178,7 +178,7 @@ def _follow_address(membership: Membership, link: Link, member: Member, message:
 
 
 def _take_role(membership: Membership, sender: Member, master_name: str) -> None:
-    """A master may have become a replica, a replica a master or another one's."""
+    """Update the sender's role and master from its message."""
     if not master_name:
         membership.make_master(sender)
         return
@@ -193,11 +193,11 @@ def _take_role(membership: Membership, sender: Member, master_name: str) -> None
         membership.want(Todo.SAVE)
 
 
-# -- the other kinds -------------------------------------------------------------------------------
+# -- other message types ---------------------------------------------------------------------------
 
 
 def _fail(membership: Membership, link: Link, sender: Member, message: Message) -> None:
-    """Most masters agree that a node is down."""
+    """Handle FAIL: a majority of masters agree that a node is down."""
     failing = membership.cluster.members.get(message.about)
     if failing is not None and not failing.flags & (Flag.FAIL | Flag.MYSELF):
         membership.host.log.notice(
@@ -216,7 +216,7 @@ def _asked_for_vote(membership: Membership, link: Link, sender: Member, message:
 
 
 def _vote(membership: Membership, link: Link, sender: Member, message: Message) -> None:
-    """Somebody votes for this node; only masters with slots have a vote."""
+    """Count a vote for this node, if it comes from a master with slots."""
     election = membership.cluster.election
     if sender.is_master and sender.slots and message.header.current_epoch >= election.epoch:
         election.votes += 1
@@ -229,7 +229,7 @@ def _hand_over(membership: Membership, link: Link, sender: Member, message: Mess
 
 
 def _update(membership: Membership, link: Link, sender: Member, message: Message) -> None:
-    """Somebody tells whose some slots are now."""
+    """Handle UPDATE: apply a newer slot configuration for a node."""
     update = message.update
     member = membership.cluster.members.get(update.name) if update is not None else None
     if update is None or member is None or member.config_epoch >= update.config_epoch:

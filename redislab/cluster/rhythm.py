@@ -1,28 +1,28 @@
-"""How often the nodes of a cluster talk, and of how many others a message tells.
+"""Timing and gossip size constants of the cluster bus.
 
-The node (`cron.py`, `gossip.py`, `down.py`) and the fast model of many nodes in
-`redislab.labs.busmodel` both follow these figures. They are those of `clusterCron`,
-`clusterSendPing` and `clusterNodeCleanupFailureReports` in `src/cluster.c` of Redis 7.0.
+Shared by the node (`cron.py`, `gossip.py`, `failure_detection.py`) and by the fast model of large
+clusters in `redislab.labs.busmodel`. The values are those of `clusterCron`, `clusterSendPing` and
+`clusterNodeCleanupFailureReports` in `src/cluster.c` of Redis 7.0.
 """
 
 from __future__ import annotations
 
 LOOKS_A_SECOND = 10
-"""How often a node looks at what it knows."""
+"""The number of cluster cron runs per second."""
 LOOKS_A_PING = 10
-"""In each of so many looks it pings somebody at random."""
+"""The number of cron runs between two pings to a random node."""
 DRAWN = 5
-"""Of so many nodes drawn at random the one whose pong is oldest is pinged."""
+"""The number of nodes sampled for a random ping; the one with the oldest pong is pinged."""
 REPORT_TIMEOUTS = 2
-"""What another node has said counts for so many `cluster-node-timeout`."""
+"""The lifetime of a failure report, in multiples of `cluster-node-timeout`."""
 UNDO_TIMEOUTS = 2
-"""A master is FAIL for so many at least, so that a replica can take its place."""
+"""The minimum time that a master stays FAIL, in node timeouts, so a replica can replace it."""
 LEAST_ENTRIES = 3
 
 
 def entries(nodes: int) -> int:
-    """How many gossip entries a message has: a tenth of the nodes, three at least.
+    """Return the number of gossip entries per message: 10% of the nodes, at least three.
 
-    Never more than there are nodes besides the sender and the receiver.
+    The count never exceeds the number of nodes other than the sender and the receiver.
     """
     return max(0, min(max(LEAST_ENTRIES, nodes // 10), nodes - 2))

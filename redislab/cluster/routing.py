@@ -1,9 +1,9 @@
-"""Where a request belongs: here, or to another node, or nowhere now.
+"""Route a request: serve it here, redirect it with MOVED or ASK, or reject it.
 
-All keys of a request have to lie in one slot. Its owner serves it. While the slot is on its way,
-the old owner serves the keys that it still has and sends clients to the new one for the others
-(ASK), which serves them to whoever says ASKING. Follows `getNodeByQuery` and
-`clusterRedirectClient` in `src/cluster.c` of Redis 7.0.
+All keys of a request must be in one slot, whose owner serves it. While the slot is migrating, the
+source serves the keys that it still has and redirects the others to the target (ASK), which serves
+clients that send ASKING. Follows `getNodeByQuery` and `clusterRedirectClient` in `src/cluster.c` of
+Redis 7.0.
 """
 
 from __future__ import annotations
@@ -26,16 +26,16 @@ NOT_SERVED = "CLUSTERDOWN Hash slot not served"
 
 
 class Request(NamedTuple):
-    """What matters of a request.
+    """The properties of a request that affect routing.
 
     Attributes:
-        keys: all of them, or the shard channels.
-        writes: whether it may change data.
-        asking: the client was sent here by an ASK.
-        reads_replicas: the client has said READONLY.
-        for_channels: it is about shard channels, which have no data that could be on their way.
-        moves_keys: it is MIGRATE.
-        is_transaction: it is EXEC, which passes for a read while the cluster is down.
+        keys: Its keys, or its shard channels.
+        writes: Whether it may write.
+        asking: Whether the client sent ASKING.
+        reads_replicas: Whether the client sent READONLY.
+        for_channels: Whether it uses shard channels, which have no data to migrate.
+        moves_keys: Whether it is MIGRATE.
+        is_transaction: Whether it is EXEC, which counts as a read while the cluster is down.
     """
 
     keys: Sequence[bytes]
@@ -48,7 +48,7 @@ class Request(NamedTuple):
 
 
 class Rules(NamedTuple):
-    """What a node serves while the cluster is down."""
+    """The kinds of request that a node serves while the cluster is down."""
 
     reads_when_down: bool = False
     channels_when_down: bool = True
@@ -56,12 +56,12 @@ class Rules(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class Elsewhere:
-    """Another node serves the request.
+    """A redirect to another node.
 
     Attributes:
-        kind: "MOVED" for good, or "ASK" for this once.
-        slot: of the keys.
-        member: who serves it.
+        kind: "MOVED" (permanent) or "ASK" (for this request only).
+        slot: The slot of the keys.
+        member: The node to redirect to.
     """
 
     kind: str
@@ -72,16 +72,16 @@ class Elsewhere:
 def route(
     cluster: Cluster, request: Request, rules: Rules, has_key: Callable[[bytes], bool]
 ) -> Elsewhere | str | None:
-    """Find out where a request belongs.
+    """Decide which node serves a request.
 
     Args:
-        cluster: as this node sees it.
-        request: to be served.
-        rules: of this node.
-        has_key: tells whether this node has a key now.
+        cluster: This node's view of the cluster.
+        request: The request.
+        rules: This node's policy for a cluster that is down.
+        has_key: Returns whether a key exists on this node.
 
     Returns:
-        None if this node serves it, who else does, or the error that the client gets.
+        None if this node serves the request, otherwise a redirect or an error message.
     """
     if not request.keys:
         return None

@@ -1,4 +1,4 @@
-"""The part of CLUSTER that is about slots: who serves them, what is in them, what is on its way.
+"""The CLUSTER subcommands for slots: assignment, migration, keys and the slot map.
 
 Follows `clusterCommand` in `src/cluster.c` of Redis 7.0.
 """
@@ -36,7 +36,7 @@ def _slot(word: bytes) -> int:
     return slot
 
 
-# -- giving and taking away ------------------------------------------------------------------------
+# -- adding and deleting slots ---------------------------------------------------------------------
 
 
 def _single(args: list[bytes]) -> list[tuple[int, int]]:
@@ -56,7 +56,7 @@ def _in_ranges(args: list[bytes]) -> Iterator[tuple[int, int]]:
 
 
 def _change(c: Client, ranges: Iterable[tuple[int, int]], *, add: bool) -> Reply:
-    """Serve slots that nobody serves, or let nobody serve them: all of it or nothing."""
+    """Assign free slots to this node, or unassign slots; all or nothing."""
     membership = node_of(c).membership
     cluster = membership.cluster
     chosen = 0
@@ -109,7 +109,7 @@ def flush_slots(c: Client, args: list[bytes]) -> Reply:
     return OK
 
 
-# -- on their way ----------------------------------------------------------------------------------
+# -- migration -------------------------------------------------------------------------------------
 
 
 def set_slot(c: Client, args: list[bytes]) -> Reply:
@@ -147,7 +147,7 @@ def _other_end(cluster: Cluster, slot: int, form: SetSlot, name: bytes) -> Membe
 
 
 def _give(membership: Membership, slot: int, member: Member) -> None:
-    """CLUSTER SETSLOT slot NODE: the slot has arrived, or belongs to somebody else anyway."""
+    """CLUSTER SETSLOT slot NODE: assign a slot, typically at the end of a migration."""
     cluster, host = membership.cluster, membership.host
     myself = cluster.myself
     if member.is_replica:
@@ -170,14 +170,14 @@ def _give(membership: Membership, slot: int, member: Member) -> None:
         membership.follow(member)
         membership.want(Todo.SAVE | Todo.UPDATE_STATE | Todo.SYNC)
     if member is myself and slot in cluster.importing:
-        # Others believe it by the greater epoch.
+        # A higher epoch makes the other nodes accept the new owner.
         if claims.raise_epoch(membership):
             host.log.warning(f"configEpoch updated after importing slot {slot}")
         del cluster.importing[slot]
         gossip.broadcast_pong(membership)
 
 
-# -- what is in them -------------------------------------------------------------------------------
+# -- keys in slots ---------------------------------------------------------------------------------
 
 
 def key_slot(c: Client, args: list[bytes]) -> Reply:
@@ -201,7 +201,7 @@ def get_keys(c: Client, args: list[bytes]) -> Reply:
     return bulks(node_of(c).key_slots.keys(slot, min(most, sys.maxsize)))
 
 
-# -- who serves them -------------------------------------------------------------------------------
+# -- the slot map ----------------------------------------------------------------------------------
 
 
 def list_slots(c: Client, args: list[bytes]) -> Reply:
@@ -224,12 +224,12 @@ def _offset(node: ClusterNode, member: Member) -> int:
 
 
 def _is_available(node: ClusterNode, replica: Member) -> bool:
-    """Whether a replica has its master's data, and works."""
+    """Return whether a replica has synced with its master and is not flagged FAIL."""
     return not replica.has_failed and _offset(node, replica) != 0
 
 
 def endpoint(node: ClusterNode, member: Member) -> str | None:
-    """What clients are to call a member by; None for "where you reached me"."""
+    """Return the host that clients should use for a member; None for "the same as this node"."""
     match node.config.cluster_preferred_endpoint_type:
         case "ip":
             return member.host

@@ -1,8 +1,8 @@
-"""Slots: which one a key belongs to, and who serves which.
+"""Hash slots: map keys to slots, work with slot bitmaps, and assign slots to nodes.
 
-A key's slot is the CRC16 of the key, or of what stands between its first pair of braces, modulo
-16,384. Follows `keyHashSlot`, `clusterAddSlot` and `clusterDelSlot` in `src/cluster.c` of Redis
-7.0.
+A key's slot is the CRC16 of the key, or of its hash tag (the text in the first pair of braces),
+modulo 16,384. Follows `keyHashSlot`, `clusterAddSlot` and `clusterDelSlot` in `src/cluster.c` of
+Redis 7.0.
 """
 
 from __future__ import annotations
@@ -17,13 +17,13 @@ from redislab.wire.bus import SLOTS, Flag
 
 ALL = (1 << SLOTS) - 1
 _LAST_SLOT = SLOTS - 1  # all bits set
-_OPENS = ord("{")  # a number is found ten times sooner than bytes
+_OPENS = ord("{")  # searching for an int is ten times faster than for bytes
 _FEW = 256
 _BITS = bytes.maketrans(b"01", b"\0\1")
 
 
 def key_slot(key: bytes) -> int:
-    """The slot of a key, 0 to 16383. `{user7}.name` and `{user7}.age` have the same."""
+    """Return a key's slot, 0 to 16383. `{user7}.name` and `{user7}.age` share a slot."""
     if _OPENS in key:
         tag, is_closed, _ = key.partition(b"{")[2].partition(b"}")
         if tag and is_closed:
@@ -32,8 +32,8 @@ def key_slot(key: bytes) -> int:
 
 
 def numbers(slots: int) -> Iterator[int]:
-    """The slots of a set, in ascending order."""
-    if slots.bit_count() > _FEW:  # each step below costs as much as the whole set is long
+    """Yield the slot numbers of a bitmap in ascending order."""
+    if slots.bit_count() > _FEW:  # each step of the loop below is linear in the bitmap size
         yield from compress(count(), f"{slots:b}".encode()[::-1].translate(_BITS))
         return
     falling = []
@@ -45,27 +45,27 @@ def numbers(slots: int) -> Iterator[int]:
 
 @lru_cache(maxsize=64)
 def ranges(slots: int) -> tuple[tuple[int, int], ...]:
-    """The slots of a set as ranges, first and last slot each.
+    """Return the slots of a bitmap as inclusive (first, last) ranges.
 
-    They are asked for with every change of the cluster, and change seldom themselves.
+    Cached, because every cluster change needs the ranges and they rarely change.
     """
-    edges = numbers(slots ^ slots << 1)  # where a range begins, and the slot behind its last
+    edges = numbers(slots ^ slots << 1)  # the start of each range, and the slot after its end
     return tuple((first, end - 1) for first, end in zip(edges, edges, strict=True))
 
 
 def lowest(slots: int) -> int:
-    """The first slot of a set that is not empty."""
+    """Return the lowest slot of a non-empty bitmap."""
     return (slots & -slots).bit_length() - 1
 
 
 def give(cluster: Cluster, member: Member | None, some: int) -> None:
-    """Let a member serve a set of slots, or nobody, whoever has served them so far."""
+    """Assign slots to a member, or unassign them if it is None, whatever their current owner."""
     for each in cluster.members.values():
         if shared := each.slots & some:
             each.slots ^= shared
     if member is not None and some:
         if not member.slots and any(each.replicas for each in cluster.members.values()):
-            # Where others have replicas, a master with its first slots may be given one.
+            # If other masters have replicas, a master with its first slots may receive one too.
             member.flags |= Flag.MIGRATE_TO
         member.slots |= some
     for first, last in ranges(some):
@@ -73,6 +73,6 @@ def give(cluster: Cluster, member: Member | None, some: int) -> None:
 
 
 def close_all(cluster: Cluster) -> None:
-    """No slot is on its way any more."""
+    """Clear all migrating and importing states."""
     cluster.migrating.clear()
     cluster.importing.clear()

@@ -1,9 +1,9 @@
-"""Whether the cluster is up, as one node sees it.
+"""Compute the cluster state (ok or fail) as one node sees it.
 
-It is down for a node that cannot reach most masters, and, unless `cluster-require-full-coverage` is
-no, for all while a slot has no master that works. A master that comes back waits before it serves
-anybody: another one may have taken its place meanwhile. Follows `clusterUpdateState` in
-`src/cluster.c` of Redis 7.0.
+The cluster is down for a node that cannot reach a majority of masters. With
+`cluster-require-full-coverage`, it is also down while any slot lacks a working master. A returning
+master waits before serving clients, because it may have been replaced. Follows `clusterUpdateState`
+in `src/cluster.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -18,13 +18,13 @@ if TYPE_CHECKING:
     from redislab.cluster.model import Cluster
 
 WRITABLE_DELAY_MS = 2000
-"""A master that has just started serves nobody for so long."""
+"""The time after startup during which a master serves no clients."""
 REJOIN_DELAY_MS = (500, 5000)
-"""Nor for `cluster-node-timeout`, within these bounds, after it was with the minority."""
+"""The bounds on the `cluster-node-timeout` that a master waits after a minority partition."""
 
 
 def covers_all(cluster: Cluster) -> bool:
-    """Whether every slot has a master that has not failed."""
+    """Return whether every slot has a master that is not flagged FAIL."""
     covered = 0
     for member in cluster.members.values():
         if member.slots and not member.has_failed:
@@ -33,7 +33,7 @@ def covers_all(cluster: Cluster) -> bool:
 
 
 def judge(membership: Membership) -> None:
-    """Find out whether the cluster is up, and tell the log of a change."""
+    """Recompute whether the cluster is ok, and log a change."""
     cluster, now = membership.cluster, membership.host.now_ms()
     cluster.first_judged = cluster.first_judged or now
     is_master = cluster.myself.is_master

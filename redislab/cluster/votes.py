@@ -1,7 +1,7 @@
-"""Who gets a master's vote.
+"""Decide whether a master votes for a replica in a failover election.
 
-A replica whose master has failed asks all masters. Each of them votes once in an epoch, and not for
-two replicas of the same master within twice `cluster-node-timeout`. Follows
+A replica whose master has failed asks all masters. Each master votes at most once per epoch, and
+not for two replicas of the same master within twice `cluster-node-timeout`. Follows
 `clusterSendFailoverAuthIfNeeded` in `src/cluster.c` of Redis 7.0.
 """
 
@@ -23,16 +23,16 @@ VOTE_TIMEOUTS = 2
 def refusal(
     cluster: Cluster, candidate: Member, request: Header, *, timeout: int, now: int
 ) -> str | None:
-    """Why a candidate does not get this node's vote; None if it does.
+    """Return why this node denies a candidate its vote, or None if it grants it.
 
-    A node that has no vote says nothing, which is the empty text.
+    A node that has no right to vote denies silently, with an empty string.
 
     Args:
-        cluster: as this node sees it.
-        candidate: who asks.
-        request: what its message says of it.
+        cluster: This node's view of the cluster.
+        candidate: The replica that requests the vote.
+        request: The header of its request.
         timeout: `cluster-node-timeout`, in milliseconds.
-        now: milliseconds since the epoch.
+        now: The Unix time in milliseconds.
     """
     myself, master = cluster.myself, candidate.master
     if myself.is_replica or not myself.slots:
@@ -58,7 +58,7 @@ def refusal(
 
 
 def answer(membership: Membership, candidate: Member, request: Header) -> None:
-    """Vote for a replica that asks for it, or tell the log why not."""
+    """Vote for a replica, or log why the vote is denied."""
     cluster, host = membership.cluster, membership.host
     now = host.now_ms()
     why_not = refusal(cluster, candidate, request, timeout=membership.timeout, now=now)

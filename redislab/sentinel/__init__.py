@@ -1,18 +1,18 @@
-"""Redis Sentinel: who watches masters, agrees that one is down, and puts a replica in its place.
+"""Redis Sentinel: monitors masters, agrees on their failure, and promotes a replica.
 
-In reading order: `model.py` is what a Sentinel knows, as plain data; `timing.py` has every
-constant of its timing. Decisions are plain functions over that: `down.py` (who is down),
-`votes.py` (who leads), `choosing.py` (which replica is promoted); `failover.py` is the table of
-the states of a failover. `addresses.py` and `instances.py` make what is watched, and let go of it.
-What comes in changes the model in `info.py` (an INFO), `hello.py` (what Sentinels tell each other)
-and `answers.py` (the rest); `links.py` are the connections, `reader.py` reads what comes on them,
-`timer.py` is the periodic work, `events.py` the lines that are logged and published, `scripts.py`
-the programs that are run at events. `watch.py` ties all of that together; `host.py` says what it
-needs of its surroundings, and `crash.py` how it ends when it is told to fail.
+In reading order: `model.py` is a Sentinel's state, as plain data, and `timing.py` has the timing
+constants. The decisions are plain functions over that state: `failure_detection.py` (SDOWN and
+ODOWN), `votes.py` (leader election) and `replica_selection.py`; `failover.py` is the failover state
+machine. `addresses.py` and `instances.py` create and remove the monitored instances. Input updates
+the model in `info.py` (INFO replies), `hello.py` (hello messages) and `requests.py` (other
+replies). `links.py` has the connections, `reader.py` parses their replies, `timer.py` does the
+periodic work, `events.py` logs and publishes events, and `scripts.py` queues the event scripts.
+`watch.py` ties these together, `host.py` is its interface to the server, and `crash.py` supports
+SENTINEL SIMULATE-FAILURE.
 
-`node.py` is a whole Sentinel: a node of `redislab.server` with other commands (`commands.py`,
-`settings.py`), other reports (`report.py`) and another configuration file (`configfile.py`,
-`configrewrite.py`); `programs.py` runs scripts, `main.py` is what the command line starts.
+`node.py` is a complete Sentinel: a node of `redislab.server` with its own commands (`commands.py`,
+`settings.py`), reports (`report.py`) and configuration file (`configfile.py`, `configrewrite.py`).
+`programs.py` runs the script processes, and `main.py` is the entry point.
 
 Follows `src/sentinel.c` of Redis 7.0 and its documentation
 (https://redis.io/docs/latest/operate/oss_and_stack/management/sentinel/).

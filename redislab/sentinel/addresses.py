@@ -1,7 +1,7 @@
-"""Addresses: IP addresses, and names of hosts where a Sentinel is told to take them.
+"""Sentinel addresses: IP addresses, and hostnames if `resolve-hostnames` is enabled.
 
-A name is looked up when a connection is begun, and what was found is kept in the state, so that
-nothing here waits. Follows `createSentinelAddr`, `sentinelAddrOrHostnameEqual` and
+A hostname is resolved when a connection is opened, and the result is cached in the state, so
+comparisons never block. Follows `createSentinelAddr`, `sentinelAddrOrHostnameEqual` and
 `announceSentinelAddr` in `src/sentinel.c` of Redis 7.0.
 """
 
@@ -16,16 +16,16 @@ from redislab.sentinel.model import Address, SentinelState
 
 PORT_MAX = 65535
 _NUMBERS = re.compile(r"[0-9a-fA-FxX.]+")
-# Labels of 63 characters at most, and what looks up names takes no more than 253 in all.
+# A label has at most 63 characters, and resolvers accept at most 253 in total.
 _LABEL = r"[A-Za-z0-9_](?:[A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?"
 _HOST_NAME = re.compile(rf"(?=.{{1,253}}$){_LABEL}(?:\.{_LABEL})*\.?")
 
 
 @lru_cache(maxsize=4096)
 def numeric(host: str) -> str:
-    """An IP address in the one form that it is told in; empty for what is none.
+    """Return an IP address in canonical form, or an empty string if the host is not one.
 
-    C reads many: 0:0:0:0:0:0:0:1 is ::1 there, and 127.1 is 127.0.0.1.
+    Accepts the same variants as C: 0:0:0:0:0:0:0:1 becomes ::1, and 127.1 becomes 127.0.0.1.
     """
     try:
         if ":" in host:
@@ -36,34 +36,34 @@ def numeric(host: str) -> str:
 
 
 def is_ip(host: str) -> bool:
-    """Whether a host is given by its IP address."""
+    """Return whether a host is an IP address."""
     return bool(numeric(host))
 
 
 def is_usable(state: SentinelState, host: str) -> bool:
-    """Whether a host can be told from this: an IP address, or a name where names are taken."""
+    """Return whether a host is an IP address, or a valid hostname while those are enabled."""
     return is_ip(host) or (state.resolve_hostnames and _HOST_NAME.fullmatch(host) is not None)
 
 
 def is_known(state: SentinelState, host: str) -> bool:
-    """Whether a host is given by its IP address, or was looked up."""
+    """Return whether a host is an IP address or a name whose lookup has been attempted."""
     return is_ip(host) or host in state.resolved
 
 
 def ip_of(state: SentinelState, host: str) -> str:
-    """A host's IP address; empty while it is not known."""
+    """Return a host's IP address, or an empty string if it is unresolved."""
     return numeric(host) or state.resolved.get(host, "")
 
 
 def shown(state: SentinelState, address: Address) -> str:
-    """The host of an address, as others are told of it."""
+    """Return the host to announce for an address: its name or its IP, as configured."""
     if state.announce_hostnames:
         return address.host
     return ip_of(state, address.host) or address.host
 
 
 def is_host(state: SentinelState, address: Address, host: str) -> bool:
-    """Whether an address is one of this host."""
+    """Return whether an address belongs to this host, by name or by resolved IP."""
     if address.host.lower() == host.lower():
         return True
     ip = ip_of(state, host)
@@ -71,15 +71,15 @@ def is_host(state: SentinelState, address: Address, host: str) -> bool:
 
 
 def is_same(state: SentinelState, one: Address, other: Address) -> bool:
-    """Whether two addresses lead to the same process."""
+    """Return whether two addresses have the same host and port."""
     return one.port == other.port and is_host(state, one, other.host)
 
 
 async def look_up(loop: asyncio.AbstractEventLoop, state: SentinelState, host: str) -> None:
-    """Find out a host's IP address; it stays what it was if that fails.
+    """Resolve a hostname and cache its IP address; on failure, the cached one is kept.
 
     Raises:
-        OSError: there is no such host.
+        OSError: The name cannot be resolved.
     """
     if is_ip(host):
         return

@@ -1,7 +1,7 @@
-"""What is asked of those who are watched, and what their answers change: all but INFO and hellos.
+"""A Sentinel's requests to instances and their reply handlers, except INFO and hello.
 
-PING tells who is alive; other Sentinels are asked whether they take a master to be down, and for
-their vote; replicas are told whom to follow. Follows `sentinelPingReplyCallback`,
+PING checks liveness, IS-MASTER-DOWN-BY-ADDR asks other Sentinels for their view of a master and for
+their vote, and SLAVEOF reconfigures replicas. Follows `sentinelPingReplyCallback`,
 `sentinelReceiveIsMasterDownReply`, `sentinelAskMasterStateToOtherSentinels` and
 `sentinelSendSlaveOf` in `src/sentinel.c` of Redis 7.0.
 """
@@ -18,16 +18,16 @@ from redislab.sentinel.reader import Failure, Reply, Status
 if TYPE_CHECKING:
     from redislab.sentinel.watch import Watch
 
-# Answers to a PING that come from a process that lives.
+# The PING replies that count as a sign of life.
 _ALIVE = (b"PONG", b"LOADING", b"MASTERDOWN")
 
 
 def discard(_watch: Watch, _instance: Instance, _reply: Reply) -> None:
-    """Whatever the answer is: what was asked for shows elsewhere."""
+    """Ignore a reply; the effect of the command is observed some other way."""
 
 
 def take_auth(watch: Watch, instance: Instance, reply: Reply) -> None:
-    """The answer to AUTH: what it says of a wrong password, PING will say too; log it."""
+    """Log a rejected AUTH; nothing else is needed, because PING will fail too."""
     if isinstance(reply, Failure):
         watch.links.complain(instance, f"refuses our password: {reply.decode('utf-8', 'replace')}")
 
@@ -36,16 +36,16 @@ def take_auth(watch: Watch, instance: Instance, reply: Reply) -> None:
 
 
 def send_ping(watch: Watch, instance: Instance, now: int) -> None:
-    """Ask whether an instance is alive."""
+    """Send a PING to an instance and record when it was sent."""
     if watch.links.send(instance, "PING", answered=take_ping):
         link = instance.link
         link.ping_sent = now
-        # Of several that are not answered, the first one counts.
+        # With several PINGs pending, the oldest one counts.
         link.asked = link.asked or now
 
 
 def take_ping(watch: Watch, instance: Instance, reply: Reply) -> None:
-    """The answer to a PING."""
+    """Update an instance's liveness from a PING reply, and kill a script that blocks it."""
     link, now = instance.link, watch.host.now_ms()
     link.ping_answered = now
     if not isinstance(reply, Status | Failure):
@@ -55,7 +55,7 @@ def take_ping(watch: Watch, instance: Instance, reply: Reply) -> None:
         if isinstance(instance, Master) and reply.startswith(b"PONG"):
             instance.rebooted = False
     elif reply.startswith(b"BUSY") and instance.s_down and not instance.kill_sent:
-        # It runs a script that does not end.
+        # The instance is stuck in a script.
         watch.links.send(instance, "SCRIPT", (b"KILL",))
         instance.kill_sent = True
 
@@ -64,10 +64,10 @@ def take_ping(watch: Watch, instance: Instance, reply: Reply) -> None:
 
 
 def ask_peers(watch: Watch, master: Master, now: int, *, at_once: bool = False) -> None:
-    """Ask the other Sentinels whether they take a master to be down, and for their vote.
+    """Ask the other Sentinels whether a master is down, and for their vote during a failover.
 
-    They are asked while it is down in our own eyes, once a second, or at once; for their vote while
-    a failover is under way. What they said is forgotten after five seconds.
+    They are asked only while the master is SDOWN: once per second, or immediately with `force`.
+    Their answers expire after five seconds.
     """
     state, period = watch.state, watch.state.timing.ask_period
     for peer in master.peers.values():
@@ -88,13 +88,13 @@ def ask_peers(watch: Watch, master: Master, now: int, *, at_once: bool = False) 
 
 
 def take_master_down(watch: Watch, instance: Instance, reply: Reply) -> None:
-    """What another Sentinel says of a master, and whom it has voted for."""
+    """Record another Sentinel's view of a master, and its vote."""
     assert isinstance(instance, Peer)
     match reply:
         case [int(is_down), bytes(said), int(epoch)] if not isinstance(said, Status | Failure):
             leader = said.decode("utf-8", "replace")
         case Failure():
-            return  # what it said before is forgotten in time
+            return  # its previous answer will expire
         case _:
             watch.links.complain(instance, "makes no sense about its master")
             return
@@ -110,17 +110,17 @@ def take_master_down(watch: Watch, instance: Instance, reply: Reply) -> None:
     instance.leader, instance.leader_epoch = leader, epoch
 
 
-# -- whom to follow ------------------------------------------------------------------------------
+# -- reconfiguring replicas ----------------------------------------------------------------------
 
 
 def send_replicaof(watch: Watch, replica: Replica, address: Address | None) -> bool:
-    """Tell a replica to follow the master at this address, or nobody.
+    """Reconfigure a replica to replicate from this address, or promote it if None.
 
-    It is one transaction: it also writes that down and hangs up on its clients, which then ask who
-    the master is. Whether it worked, its INFO will say.
+    The same transaction rewrites its config file and disconnects its clients, so that they look up
+    the master again. The replica's next INFO shows whether it worked.
 
     Returns:
-        Whether there is a connection to send it on.
+        Whether the commands could be sent.
     """
     host, port = ("NO", "ONE")
     if address is not None:

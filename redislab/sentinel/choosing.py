@@ -1,6 +1,6 @@
-"""Which replica takes a master's place: who is fit for it, and who of those is the best.
+"""Select the replica to promote in a failover: filter the eligible ones, then rank them.
 
-Functions over the plain state. Follows `sentinelSelectSlave` and `compareSlavesForPromotion` in
+Pure functions over the state. Follows `sentinelSelectSlave` and `compareSlavesForPromotion` in
 `src/sentinel.c` of Redis 7.0.
 """
 
@@ -11,25 +11,25 @@ from redislab.sentinel.timing import Timing
 
 
 def best(master: Master, now: int, timing: Timing) -> Replica | None:
-    """The replica to promote; None if none is fit."""
+    """Return the replica to promote, or None if none is eligible."""
     fit = [each for each in master.replicas.values() if not unfit(each, now, timing)]
     return min(fit, key=rank, default=None)
 
 
 def rank(replica: Replica) -> tuple[int, int, bool, str]:
-    """What replicas are sorted by, the best first.
+    """Return the sort key for promotion; the best replica sorts first.
 
-    The smaller priority, then who has read more of the stream, then the smaller run id; one that
-    did not tell its run id comes after those that did.
+    The order is lowest priority value, then highest replication offset, then smallest run ID. A
+    replica with an unknown run ID sorts after the others.
     """
     return replica.priority, -replica.offset, not replica.run_id, replica.run_id.lower()
 
 
 def unfit(replica: Replica, now: int, timing: Timing) -> str:
-    """Why a replica cannot be promoted; empty if it can.
+    """Return why a replica cannot be promoted, or an empty string if it can.
 
-    Its master is allowed to have been away from it for as long as it is down in our eyes, and ten
-    times `down-after-milliseconds` more.
+    Its master link may have been down for as long as the master has been SDOWN, plus ten times
+    `down-after-milliseconds`.
     """
     master = replica.master
     away_max = master.down_after * 10

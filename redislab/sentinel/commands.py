@@ -1,8 +1,8 @@
-"""The commands that are a Sentinel's own: SENTINEL, but for its settings, and INFO ROLE PUBLISH.
+"""Sentinel's own commands: SENTINEL (except its settings), INFO, ROLE and PUBLISH.
 
-What changes settings is in `settings.py`, what they tell of instances in `report.py`. Follows
-`sentinelCommand` and its neighbors in `src/sentinel.c` of Redis 7.0; the other commands of a
-Sentinel are those of a server.
+The subcommands that change settings are in `settings.py`, and the instance reports are in
+`report.py`. Follows `sentinelCommand` and its neighbors in `src/sentinel.c` of Redis 7.0. A
+Sentinel's other commands are those of a regular server.
 """
 
 from __future__ import annotations
@@ -81,7 +81,7 @@ _HELP = (
 
 
 def node_of(c: Client) -> SentinelNode:
-    """The Sentinel that a client talks to."""
+    """Return the client's node as a `SentinelNode`."""
     return cast("SentinelNode", c.node)
 
 
@@ -96,20 +96,20 @@ def info(c: Client, args: list[bytes]) -> Reply:
 
 
 def role(c: Client, args: list[bytes]) -> Reply:
-    """ROLE: "sentinel", and the names of the masters."""
+    """ROLE: return "sentinel" and the names of the monitored masters."""
     names = [name.encode("utf-8", "surrogateescape") for name in node_of(c).state.masters]
     return array([bulk(b"sentinel"), bulks(names)])
 
 
 def publish(c: Client, args: list[bytes]) -> Reply:
-    """PUBLISH to the one channel on which Sentinels say hello to each other."""
+    """PUBLISH: accept a hello message from another Sentinel; other channels are rejected."""
     if args[1] != HELLO_CHANNEL:
         raise CommandError("ERR Only HELLO messages are accepted by Sentinel instances.")
     hello.take(node_of(c).watch, to_text(args[2]))
     return ONE
 
 
-# -- questions -----------------------------------------------------------------------------------
+# -- queries -------------------------------------------------------------------------------------
 
 
 def masters(c: Client, args: list[bytes]) -> Reply:
@@ -144,7 +144,7 @@ def my_id(c: Client, args: list[bytes]) -> Reply:
 
 
 def get_master_addr_by_name(c: Client, args: list[bytes]) -> Reply:
-    """SENTINEL GET-MASTER-ADDR-BY-NAME name: what clients ask."""
+    """SENTINEL GET-MASTER-ADDR-BY-NAME name: used by clients to discover the master."""
     state = node_of(c).state
     found = state.masters.get(to_text(args[2]))
     if found is None:
@@ -154,7 +154,7 @@ def get_master_addr_by_name(c: Client, args: list[bytes]) -> Reply:
 
 
 def is_master_down_by_addr(c: Client, args: list[bytes]) -> Reply:
-    """SENTINEL IS-MASTER-DOWN-BY-ADDR ip port epoch runid: what other Sentinels ask."""
+    """SENTINEL IS-MASTER-DOWN-BY-ADDR ip port epoch runid: used by other Sentinels."""
     port, epoch = integer_argument(args[3]), integer_argument(args[4])
     address = Address(to_text(args[2]), port)
     answer = votes.answer_is_master_down(node_of(c).watch, address, epoch, to_text(args[5]))
@@ -181,7 +181,7 @@ def ckquorum(c: Client, args: list[bytes]) -> Reply:
 
 
 def info_cache(c: Client, args: list[bytes]) -> Reply:
-    """SENTINEL INFO-CACHE name [name ...]: names of no master are passed over."""
+    """SENTINEL INFO-CACHE name [name ...]: unknown master names are skipped."""
     node = node_of(c)
     known = node.state.masters
     names = dict.fromkeys(name for name in map(to_text, args[2:]) if name in known)
@@ -189,7 +189,7 @@ def info_cache(c: Client, args: list[bytes]) -> Reply:
     parts: list[bytes] = []
     for name in names:
         found = known[name]
-        # Redis asks the master's time whether a replica's is there.
+        # Redis checks the master's INFO time even for the age of a replica's INFO.
         ages = [now - each.info_time if found.info_time else 0 for each in _family(found)]
         texts = [bulk(each.info) if each.info else NULL[c.resp] for each in _family(found)]
         parts.append(bulk(name.encode("utf-8", "surrogateescape")))
@@ -230,7 +230,7 @@ def help_(c: Client, args: list[bytes]) -> Reply:
     return help_reply("SENTINEL", _HELP)
 
 
-# -- orders --------------------------------------------------------------------------------------
+# -- commands that change state ------------------------------------------------------------------
 
 
 def monitor(c: Client, args: list[bytes]) -> Reply:
@@ -267,7 +267,7 @@ def remove(c: Client, args: list[bytes]) -> Reply:
 
 
 def reset(c: Client, args: list[bytes]) -> Reply:
-    """SENTINEL RESET pattern: the number of masters that it fits."""
+    """SENTINEL RESET pattern: reset the matching masters and return their number."""
     node = node_of(c)
     found = [
         each
@@ -298,7 +298,7 @@ def flushconfig(c: Client, args: list[bytes]) -> Reply:
 
 
 def simulate_failure(c: Client, args: list[bytes]) -> Reply:
-    """SENTINEL SIMULATE-FAILURE what [what]: words before a wrong one count."""
+    """SENTINEL SIMULATE-FAILURE flag [flag]: flags before an invalid one still take effect."""
     node = node_of(c)
     state = node.state
     state.crash_after_election = state.crash_after_promotion = False

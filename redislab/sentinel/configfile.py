@@ -1,10 +1,10 @@
-"""sentinel.conf: a redis.conf with lines `sentinel ...`, read as redis-sentinel reads it.
+"""Parse sentinel.conf, a redis.conf with `sentinel ...` lines, as redis-sentinel does.
 
-Whatever holds for a server's file holds here too (`redislab.server.configuration.file`). The lines
-of the Sentinel are put aside until the rest was read, and then taken in three turns, whatever their
-order in the file: what concerns the Sentinel as a whole, the masters, and what is said of the
-masters. Follows `queueSentinelConfig`, `loadSentinelConfigFromQueue`, `sentinelHandleConfiguration`
-and `sentinelCheckConfigFile` in `src/sentinel.c` of Redis 7.0, whose words the refusals are.
+The rules for a server's file apply here too (`redislab.server.configuration.file`). The `sentinel`
+lines are queued until the rest has been read, and then applied in three passes, whatever their
+order in the file: global options, `monitor` lines, and per-master options. Follows
+`queueSentinelConfig`, `loadSentinelConfigFromQueue`, `sentinelHandleConfiguration` and
+`sentinelCheckConfigFile` in `src/sentinel.c` of Redis 7.0, including their error messages.
 """
 
 from __future__ import annotations
@@ -69,8 +69,8 @@ class SentinelConfig(Config):
     """The configuration of one Sentinel.
 
     Attributes:
-        sentinel_lines: its lines `sentinel ...`, in the order of the file.
-        programs: the paths of programs that there are beside the machine's.
+        sentinel_lines: The `sentinel ...` lines, in file order.
+        programs: Paths that count as executable in addition to those on the real file system.
     """
 
     commands: ClassVar[Catalog] = SENTINEL_COMMANDS
@@ -87,11 +87,11 @@ class SentinelConfig(Config):
     def from_args(
         cls, argv: Sequence[str], *, stdin: Callable[[], bytes] | None = None, directory: str = ""
     ) -> Self:
-        """Read a command line without the program's name, as redis-sentinel does.
+        """Parse a command line, without the program name, as redis-sentinel does.
 
         Raises:
-            ConfigError: something cannot be read, or the file cannot be written later.
-            StartupExit: --help and the like came first.
+            ConfigError: The configuration is invalid, or its file is missing or not writable.
+            StartupExit: The first argument is --help or a similar option.
         """
         config = super().from_args(argv, stdin=stdin, directory=directory)
         config.first_state(0)
@@ -107,16 +107,16 @@ class SentinelConfig(Config):
     def from_text(
         cls, text: bytes, *, file: str = "", directory: str = "", programs: Collection[str] = ()
     ) -> Self:
-        """Read the lines of a configuration file.
+        """Parse the contents of a configuration file.
 
         Args:
-            text: of the file.
-            file: its path.
-            directory: where the Sentinel works.
-            programs: the paths of programs that there are beside the machine's.
+            text: The contents of the file.
+            file: Its path.
+            directory: The Sentinel's working directory.
+            programs: Paths that count as executable in addition to those on the real file system.
 
         Raises:
-            ConfigError: one of them cannot be read; it says what to print.
+            ConfigError: A line is invalid; the exception carries the output to print.
         """
         config = super().from_text(text, file=file, directory=directory)
         config.programs = programs
@@ -124,17 +124,17 @@ class SentinelConfig(Config):
         return config
 
     def take_sentinel_line(self, line: SentinelLine) -> None:
-        """Put a line `sentinel ...` aside."""
+        """Queue a `sentinel ...` line for `initial_state`."""
         self.sentinel_lines.append(line)
 
     def first_state(self, now: int) -> SentinelState:
-        """What a Sentinel knows when it starts.
+        """Build the Sentinel's startup state from the queued lines.
 
         Args:
-            now: the time of its start, in milliseconds since the epoch.
+            now: The start time, in Unix milliseconds.
 
         Raises:
-            ConfigError: a line is none, with redis-sentinel's report.
+            ConfigError: A line is invalid; the message is that of redis-sentinel.
         """
         reader = _Lines(self, now)
         turns: tuple[list[SentinelLine], ...] = ([], [], [])
@@ -153,11 +153,11 @@ class SentinelConfig(Config):
 
 
 class _Lines:
-    """Takes lines one after the other.
+    """Builds a `SentinelState` from `sentinel ...` lines, one at a time.
 
     Attributes:
-        state: what they have told so far.
-        notes: lines for the log.
+        state: The state built so far.
+        notes: Messages for the log.
     """
 
     def __init__(self, config: SentinelConfig, now: int) -> None:
@@ -167,11 +167,11 @@ class _Lines:
         self.notes: list[str] = []
 
     def take(self, words: Sequence[bytes]) -> None:
-        """Take the words of a line, those after `sentinel`.
+        """Apply one line, given its words after `sentinel`.
 
         Raises:
-            RefusedError: with the reason.
-            InstanceError: likewise.
+            RefusedError: The line is invalid.
+            InstanceError: The instance that it describes cannot be created.
         """
         name, *values = (to_text(word) for word in words)
         name = name.lower()
@@ -181,28 +181,28 @@ class _Lines:
         known[0](self, values)
 
     def master(self, name: str) -> Master:
-        """The master of a name; raises RefusedError if there is none."""
+        """Return the master with this name; raise RefusedError if there is none."""
         master = self.state.masters.get(name)
         if master is None:
             raise RefusedError(_NO_MASTER)
         return master
 
     def address(self, host: str, port: str) -> Address:
-        """An address, and the note that it makes no sense, if so."""
+        """Parse an address, and add a log message if its host is unusable."""
         address = Address(host, to_int(port))
         if 0 <= address.port <= 65535 and not is_usable(self.state, address.host):
             self.notes.append(f"Failed to resolve hostname '{host}'")
         return address
 
     def script(self, path: str, refusal: str) -> str:
-        """The path of a program that can be run; raises RefusedError if it cannot."""
+        """Return a script's path; raise RefusedError if it is not executable."""
         if not can_run(self.config, path):
             raise RefusedError(refusal + ".")
         return path
 
 
 def can_run(config: SentinelConfig, path: str) -> bool:
-    """Whether there is such a program."""
+    """Return whether the path is an executable program."""
     if path == "" or "\0" in path:
         return False
     full = config.absolute(path)
@@ -210,17 +210,17 @@ def can_run(config: SentinelConfig, path: str) -> bool:
 
 
 def to_int(word: str) -> int:
-    """What C makes of a word as an `int`: the number that it begins with, or 0."""
+    """Parse a word like C's `atoi`: its leading number, or 0."""
     return atoi(word)
 
 
 def to_bool(word: str) -> bool | None:
-    """What yes and no mean; None for another word."""
+    """Parse "yes" or "no"; return None for any other word."""
     return {"yes": True, "no": False}.get(word.lower())
 
 
 def _write_error(path: str) -> int:
-    """Why a file cannot be written, as an errno."""
+    """Return the errno from opening a file for writing, or 0 if that succeeds."""
     try:
         os.close(os.open(path, os.O_WRONLY))
     except OSError as failure:
@@ -228,7 +228,7 @@ def _write_error(path: str) -> int:
     return 0
 
 
-# -- lines about masters -------------------------------------------------------------------------
+# -- per-master options --------------------------------------------------------------------------
 
 
 def _monitor(lines: _Lines, values: list[str]) -> None:
@@ -293,7 +293,7 @@ def _rename_command(lines: _Lines, values: list[str]) -> None:
 
 
 def rename_command(master: Master, name: str, new: str) -> None:
-    """The servers of a master know a command by another name."""
+    """Record the name under which a master and its replicas know a command."""
     master.renamed_commands[name.lower()] = new
     master.spelled[name.lower()] = name
 
@@ -315,7 +315,7 @@ def _known_replica(lines: _Lines, values: list[str]) -> None:
 
 def _known_sentinel(lines: _Lines, values: list[str]) -> None:
     if len(values) == 3:
-        return  # of versions that knew no ids
+        return  # old format without a run ID
     master = lines.master(values[0])
     address = lines.address(values[1], values[2])
     peer = add_peer(lines.state, master, address, values[3], lines.now)
@@ -327,7 +327,7 @@ def _known_sentinel(lines: _Lines, values: list[str]) -> None:
             return
 
 
-# -- lines about the Sentinel as a whole ---------------------------------------------------------
+# -- global options ------------------------------------------------------------------------------
 
 
 def _my_id(lines: _Lines, values: list[str]) -> None:
@@ -379,7 +379,7 @@ def _switch(word: str, refusal: str) -> bool:
 
 
 _Take = Callable[[_Lines, list[str]], None]
-# What takes a line, and how many values it may have.
+# Each option's handler and its allowed numbers of values.
 _OF_MASTERS: dict[str, tuple[_Take, tuple[int, ...]]] = {
     "monitor": (_monitor, (4,)),
     "down-after-milliseconds": (_down_after, (2,)),

@@ -1,9 +1,8 @@
-"""The state of a Sentinel, written into its configuration file whenever it changes.
+"""Rewrite sentinel.conf with the Sentinel's current state.
 
-What is said of the server part of it is written as CONFIG REWRITE does
-(`redislab.server.configuration.rewrite`): comments and the order of lines stay, a line is replaced
-where there is one, and what is new comes at the end. Follows `rewriteConfigSentinelOption` in
-`src/sentinel.c` of Redis 7.0.
+The file is rewritten as by CONFIG REWRITE (`redislab.server.configuration.rewrite`): comments and
+line order are kept, existing lines are replaced in place, and new ones are appended. Follows
+`rewriteConfigSentinelOption` in `src/sentinel.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -22,10 +21,10 @@ from redislab.wire.clitext import quote
 if TYPE_CHECKING:
     from redislab.server.configuration.config import Config
 
-# A name of a line, what follows it, and whether it is written where there is no such line yet.
+# An option's name, its value, and whether to add the line if the file does not have it yet.
 Line = tuple[str, str, bool]
 
-# In the order in which the lines of a master are written.
+# The per-master options, in the order in which they are written.
 _OF_MASTERS = (
     "monitor",
     "down-after-milliseconds",
@@ -45,13 +44,13 @@ _OF_MASTERS = (
 
 
 def rewritten(config: Config, users: Iterable[bytes], state: SentinelState, old: bytes) -> bytes:
-    """The new content of a configuration file, given the old one.
+    """Return the new contents of the configuration file.
 
     Args:
-        config: the settings of the server part.
-        users: what follows `user` on the line of each user.
-        state: of the Sentinel.
-        old: the file as it is.
+        config: The server settings.
+        users: For each ACL user, the text after `user` on its line.
+        state: The Sentinel's state.
+        old: The current contents of the file.
     """
     draft = Draft(old, of_sentinel=True)
     put_settings(draft, config, users, without={"save"})
@@ -63,7 +62,7 @@ def rewritten(config: Config, users: Iterable[bytes], state: SentinelState, old:
 
 
 def lines(state: SentinelState) -> Iterator[Line]:
-    """The lines of a state, what follows `sentinel` on each."""
+    """Yield the `sentinel ...` lines that describe a state."""
     yield "myid", state.my_id, True
     deny = state.deny_scripts_reconfig
     yield "deny-scripts-reconfig", _yes(deny), not deny
@@ -79,7 +78,7 @@ def lines(state: SentinelState) -> Iterator[Line]:
 
 
 def _word(text: str) -> str:
-    """A text as one word of a line. Redis writes it as it is, and cannot read its own `a b`."""
+    """Quote text as one word if needed; Redis does not, and cannot read back its own `a b`."""
     return to_text(as_words([to_bytes(text)]))
 
 
@@ -91,7 +90,7 @@ _OPTIONAL = ("announce-ip", "announce-port", "sentinel-user", "sentinel-pass")
 
 
 def _optional(state: SentinelState) -> Iterator[tuple[str, str]]:
-    """What is only written if it is set."""
+    """Yield the global options that are written only when set."""
     if state.announce_ip:
         yield "announce-ip", quote(to_bytes(state.announce_ip))
     if state.announce_port:
@@ -101,7 +100,7 @@ def _optional(state: SentinelState) -> Iterator[tuple[str, str]]:
 
 
 def _master(state: SentinelState, master: Master) -> Iterator[tuple[str, str]]:
-    """The lines of one master: their names, and what follows the master's name."""
+    """Yield the lines of one master, as the option name and the text after the master's name."""
     timing = state.timing
     address = current_address(master)
     yield "monitor", f"{shown(state, address)} {address.port} {master.quorum}"
@@ -124,7 +123,7 @@ def _master(state: SentinelState, master: Master) -> Iterator[tuple[str, str]]:
     yield "config-epoch", str(master.config_epoch)
     yield "leader-epoch", str(master.leader_epoch)
     for replica in master.replicas.values():
-        # Of a replica that was promoted already the old master has taken the place.
+        # An already promoted replica is listed as the master, so list the old master instead.
         is_promoted = is_same(state, replica.address, address)
         place = master.address if is_promoted else replica.address
         yield "known-replica", f"{shown(state, place)} {place.port}"

@@ -1,7 +1,7 @@
-"""The end that SENTINEL SIMULATE-FAILURE asks for, in the middle of a failover."""
+"""The exception for a crash that SENTINEL SIMULATE-FAILURE triggers during a failover."""
 
 from __future__ import annotations
 
 
 class CrashError(Exception):
-    """The Sentinel has ended: nothing that was to come is done any more."""
+    """Raised after a simulated crash, to unwind the stack without doing any more work."""

@@ -1,10 +1,10 @@
-"""Who is down: subjectively, in the eyes of one Sentinel, and objectively, in those of enough.
+"""Sentinel failure detection: subjectively down (SDOWN) and objectively down (ODOWN).
 
-The decisions are functions over the plain state; `check_subjectively` and `check_objectively` make
-events of them. A Sentinel takes for down what leaves a PING unanswered for too long, a master that
-has called itself a replica for too long, and one that has restarted and does not answer yet.
-Follows `sentinelCheckSubjectivelyDown`, `sentinelCheckObjectivelyDown` and
-`sentinelIsQuorumReachable` in `src/sentinel.c` of Redis 7.0.
+The decisions are pure functions over the state; `check_subjectively` and `check_objectively` apply
+them and emit events. An instance is SDOWN if it leaves a PING unanswered for too long. A master is
+also SDOWN if it has reported the replica role for too long, or has restarted and does not answer
+yet. It is ODOWN once a quorum of Sentinels agrees. Follows `sentinelCheckSubjectivelyDown`,
+`sentinelCheckObjectivelyDown` and `sentinelIsQuorumReachable` in `src/sentinel.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -20,12 +20,12 @@ if TYPE_CHECKING:
 
 
 class Reach(NamedTuple):
-    """Whether a failover could be decided on now.
+    """Whether enough Sentinels are reachable for a failover (SENTINEL CKQUORUM).
 
     Attributes:
-        usable: how many Sentinels are not down, this one among them.
-        has_quorum: that is enough to take the master to be down.
-        has_majority: that is enough to elect a leader.
+        usable: The number of Sentinels that are not down, including this one.
+        has_quorum: Whether that is enough to mark the master ODOWN.
+        has_majority: Whether that is enough to elect a leader.
     """
 
     usable: int
@@ -34,19 +34,19 @@ class Reach(NamedTuple):
 
 
 def silence(link: Link, now: int) -> int:
-    """For how many milliseconds a process owes an answer."""
+    """Return how long an instance has been unresponsive, in milliseconds."""
     if link.asked:
         return now - link.asked
     return now - link.available if link.is_disconnected else 0
 
 
 def is_subjectively_down(instance: Instance, now: int, timing: Timing) -> bool:
-    """Whether this Sentinel alone takes an instance to be down."""
+    """Return whether this Sentinel on its own considers an instance down (SDOWN)."""
     if silence(instance.link, now) > instance.down_after:
         return True
     if not isinstance(instance, Master):
         return False
-    # A master that calls itself a replica is given two INFOs' time to be made a master again.
+    # A master that reports the replica role gets two extra INFO periods to become a master again.
     patience = instance.down_after + timing.info_period * 2
     if instance.role_reported is Role.REPLICA and now - instance.role_reported_time > patience:
         return True
@@ -54,26 +54,26 @@ def is_subjectively_down(instance: Instance, now: int, timing: Timing) -> bool:
 
 
 def count_down(master: Master) -> int:
-    """How many Sentinels take a master to be down: this one, and those who have said so."""
+    """Return how many Sentinels consider a master down, including this one; 0 unless SDOWN."""
     if not master.s_down:
         return 0
     return 1 + sum(peer.master_down for peer in master.peers.values())
 
 
 def is_objectively_down(master: Master) -> bool:
-    """Whether enough Sentinels take a master to be down."""
+    """Return whether a quorum of Sentinels considers a master down (ODOWN)."""
     return master.s_down and count_down(master) >= master.quorum
 
 
 def reach(master: Master) -> Reach:
-    """Whether a failover of this master could be decided on."""
+    """Return whether enough Sentinels are reachable to fail over this master."""
     usable = 1 + sum(not peer.s_down for peer in master.peers.values())
     voters = 1 + len(master.peers)
     return Reach(usable, usable >= master.quorum, usable >= voters // 2 + 1)
 
 
 def commands_are_stale(link: Link, down_after: int, now: int, timing: Timing) -> bool:
-    """Whether the connection for commands looks dead although nothing says so."""
+    """Return whether the command connection is open but has been unresponsive for too long."""
     half = down_after // 2
     return (
         link.has_commands
@@ -85,7 +85,7 @@ def commands_are_stale(link: Link, down_after: int, now: int, timing: Timing) ->
 
 
 def pubsub_is_stale(link: Link, now: int, timing: Timing) -> bool:
-    """Whether the one for Pub/Sub does: our own hellos should have come back on it."""
+    """Return whether the Pub/Sub connection is silent, though our own hellos should echo on it."""
     return (
         link.has_pubsub
         and now - link.pubsub_since > timing.min_link_reconnect_period
@@ -94,7 +94,7 @@ def pubsub_is_stale(link: Link, now: int, timing: Timing) -> bool:
 
 
 def check_subjectively(watch: Watch, instance: Instance, now: int) -> None:
-    """Close what looks dead, and note it when an instance goes down or comes back."""
+    """Close stale connections, and update an instance's SDOWN flag, emitting an event."""
     link, timing = instance.link, watch.state.timing
     if link.asked and commands_are_stale(link, instance.down_after, now, timing):
         watch.links.close_commands(link)
@@ -110,7 +110,7 @@ def check_subjectively(watch: Watch, instance: Instance, now: int) -> None:
 
 
 def check_objectively(watch: Watch, master: Master, now: int) -> None:
-    """Note it when a master goes down in the eyes of enough Sentinels, or comes back."""
+    """Update a master's ODOWN flag, emitting an event when it changes."""
     is_down = is_objectively_down(master)
     if is_down and not master.o_down:
         words = f" #quorum {count_down(master)}/{master.quorum}"
@@ -122,7 +122,7 @@ def check_objectively(watch: Watch, master: Master, now: int) -> None:
 
 
 def was_up_for(instance: Instance, milliseconds: int, now: int) -> bool:
-    """Whether an instance has not gone down for so long (`sentinelRedisInstanceNoDownFor`)."""
+    """Return whether an instance has not gone down recently (`sentinelRedisInstanceNoDownFor`)."""
     since = instance.s_down_since
     if isinstance(instance, Master):
         since = max(since, instance.o_down_since)

@@ -1,8 +1,8 @@
-"""What a Sentinel tells the world: one line for each event.
+"""Sentinel events, such as `+sdown`: log them, publish them and run notification scripts.
 
-An event goes to the log, to those who listen to the channel of its name, and, if it is a warning
-about a master or what belongs to one, to that master's notification script. Follows
-`sentinelEvent` in `src/sentinel.c` of Redis 7.0.
+An event is logged and published on the channel with its name. A warning about a master or one of
+its instances also runs that master's notification script. Follows `sentinelEvent` in
+`src/sentinel.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -18,19 +18,19 @@ if TYPE_CHECKING:
 
 __all__ = ["DEBUG", "NOTICE", "VERBOSE", "WARNING", "about", "identify", "tell"]
 
-# `LOG_MAX_LEN` of Redis, less the zero at the end.
+# `LOG_MAX_LEN` of Redis, minus the terminating NUL.
 _MESSAGE_BYTES_MAX = 1023
 
 
 def about(watch: Watch, level: int, kind: str, instance: Instance, words: str = "") -> None:
-    """Tell of an event that an instance has met.
+    """Emit an event whose message starts with the description of an instance.
 
     Args:
-        watch: whose event it is.
-        level: of the log; what is on DEBUG is logged only, and scripts run at WARNING.
-        kind: its name, such as `+sdown`.
-        instance: who it is about: the line begins with who that is.
-        words: the rest of the line.
+        watch: The Sentinel that emits the event.
+        level: The log level; DEBUG events are only logged, and WARNING events run scripts.
+        kind: The event name, such as `+sdown`.
+        instance: The instance that the event is about.
+        words: The rest of the message.
     """
     tell(watch, level, kind, identify(watch.state, instance) + words, instance)
 
@@ -38,7 +38,7 @@ def about(watch: Watch, level: int, kind: str, instance: Instance, words: str = 
 def tell(
     watch: Watch, level: int, kind: str, message: str, instance: Instance | None = None
 ) -> None:
-    """Tell of an event in words of one's own; the instance only says whose script to run."""
+    """Emit an event with a free-form message; `instance` only selects the script to run."""
     data = message.encode("utf-8", "surrogateescape")
     if len(data) > _MESSAGE_BYTES_MAX:
         data = data[:_MESSAGE_BYTES_MAX]
@@ -55,10 +55,10 @@ def tell(
 
 
 def identify(state: SentinelState, instance: Instance) -> str:
-    """Who an instance is, as the `%@` of Redis' own formats has it.
+    """Describe an instance as `%@` does in Redis's event formats.
 
-    `<role> <name> <ip> <port>`, and for what belongs to a master
-    `... @ <its name> <its ip> <its port>`.
+    The format is `<role> <name> <ip> <port>`, followed for a replica or Sentinel by `@ <master
+    name> <master ip> <master port>`.
     """
     address = instance.address
     words = f"{instance.role.value} {instance.name} {shown(state, address)} {address.port}"

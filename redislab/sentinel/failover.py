@@ -1,16 +1,15 @@
-"""A failover, as a table: everything that decides what comes next is here.
+"""The Sentinel failover state machine.
 
-`TABLE` says of every state what is waited for in it, what is done, and where it may lead; of every
-way from one to another, the lines that tell of it, in their order. What is done at each run of the
-timer is in the functions below, which come to an outcome, and `move` looks up what that means. The
-book draws its picture of a failover from this table.
+`STATES` lists, for each state, what it waits for, what it does and its transitions, each with the
+events that it emits, in order. On each timer run, the state's handler below returns an outcome, and
+`advance` applies the matching transition. The book draws its failover diagram from this table.
 
-`failover-timeout` bounds it in four ways: nobody tries again before twice that time after the last
-try; an election takes at most that long (and ten seconds); so does each attempt to promote the
-replica that was chosen; and so does the sending of the others to their new master. Once the chosen
-replica says that it is a master there is no way back.
+`failover-timeout` limits four things: a retry waits for twice that time after the last attempt; an
+election takes at most that long (and at most ten seconds); so does each step of promoting the
+selected replica; and so does reconfiguring the other replicas. Once the selected replica reports
+the master role, the failover can no longer be aborted.
 
-Follows `sentinelFailoverStateMachine` and what it calls, in `src/sentinel.c` of Redis 7.0.
+Follows `sentinelFailoverStateMachine` and its callees in `src/sentinel.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -33,7 +32,7 @@ if TYPE_CHECKING:
 
 
 class Outcome(Enum):
-    """What leads from one state of a failover to another."""
+    """An event that moves a failover from one state to another."""
 
     STARTED = "objectively down, or SENTINEL FAILOVER"
     ELECTED = "elected"
@@ -50,14 +49,14 @@ class Outcome(Enum):
 
 @dataclass(frozen=True)
 class Line:
-    """A line that tells of a transition.
+    """An event that is emitted on a transition.
 
     Attributes:
-        kind: the event.
-        about: what its message is: who the master or the chosen replica is, the new epoch, or the
-            name of the master with its address before and after.
-        level: of the log.
-        crash: after it SENTINEL SIMULATE-FAILURE ends a Sentinel that was told so.
+        kind: The event name.
+        about: The content of its message: the master, the selected replica, the new epoch, or the
+            master's name with its old and new address.
+        level: The log level.
+        crash: The SENTINEL SIMULATE-FAILURE point that follows this event, if any.
     """
 
     kind: str
@@ -68,7 +67,7 @@ class Line:
 
 @dataclass(frozen=True)
 class Way:
-    """A transition: where it leads, and the lines that tell of it."""
+    """A transition: its target state and the events that it emits."""
 
     target: FailoverState
     lines: tuple[Line, ...] = ()
@@ -76,12 +75,12 @@ class Way:
 
 @dataclass(frozen=True)
 class Stage:
-    """A state.
+    """The specification of one failover state.
 
     Attributes:
-        waits_for: what for.
-        does: what is done in it.
-        ways: where it may lead.
+        waits_for: A description of what the state waits for.
+        does: A description of what the state does.
+        transitions: The transition for each outcome.
     """
 
     waits_for: str
@@ -90,7 +89,7 @@ class Stage:
 
 
 NONE = FailoverState.NONE
-# `instances.reset_master` goes this way, whatever the state.
+# `instances.reset_master` takes this transition from any state.
 _OVERTAKEN = Way(NONE)
 
 TABLE: dict[FailoverState, Stage] = {
@@ -173,7 +172,7 @@ TABLE: dict[FailoverState, Stage] = {
         waits_for="nothing",
         does="watches the new master under the old one's name, and the old one as its replica",
         ways={
-            # A +slave for each of the replicas comes after it.
+            # Followed by a +slave event for each replica.
             Outcome.SWITCHED: Way(NONE, (Line("+switch-master", "switch"),)),
             Outcome.OVERTAKEN: _OVERTAKEN,
         },
@@ -182,11 +181,12 @@ TABLE: dict[FailoverState, Stage] = {
 
 
 def move(watch: Watch, master: Master, outcome: Outcome) -> None:
-    """Go where an outcome leads, and tell of it."""
+    """Apply the transition for an outcome, and emit its events."""
     way = TABLE[master.state].ways[outcome]
     master.state, master.state_since = way.target, watch.host.now_ms()
     if outcome is Outcome.PROMOTED:
-        # From here on the file names the promoted replica: a leader that ends now finds it there.
+        # Persist the promoted replica as the master, so that a leader that crashes here remembers
+        # it.
         watch.host.flush_config()
     for line in way.lines:
         if line.about == "epoch":
@@ -208,11 +208,11 @@ def move(watch: Watch, master: Master, outcome: Outcome) -> None:
             master.promoted = None
 
 
-# -- beginning -------------------------------------------------------------------------------------
+# -- starting a failover ---------------------------------------------------------------------------
 
 
 def start_if_needed(watch: Watch, master: Master, now: int) -> bool:
-    """Begin a failover if it is time for one; returns whether it was begun."""
+    """Start a failover if the master is ODOWN and no delay applies; return whether it did."""
     if not master.o_down or master.in_failover:
         return False
     not_before = master.failover_start + master.failover_timeout * 2
@@ -228,7 +228,7 @@ def start_if_needed(watch: Watch, master: Master, now: int) -> bool:
 
 
 def force(watch: Watch, master: Master) -> None:
-    """Begin a failover because SENTINEL FAILOVER says so: no votes are needed."""
+    """Start a failover for SENTINEL FAILOVER, which needs no votes."""
     watch.host.log.warning(f"Executing user requested FAILOVER of '{master.name}'")
     _start(watch, master, watch.host.now_ms())
     master.is_forced = True
@@ -241,11 +241,11 @@ def _start(watch: Watch, master: Master, now: int) -> None:
     master.failover_start = now + watch.host.random.randrange(DESYNC_MAX)
 
 
-# -- going on --------------------------------------------------------------------------------------
+# -- state handlers --------------------------------------------------------------------------------
 
 
 def run(watch: Watch, master: Master, now: int) -> None:
-    """Do what is to be done now; once for each run of the timer."""
+    """Run the current state's handler; called on every timer run."""
     act = _ACTS.get(master.state)
     if act is not None:
         outcome = act(watch, master, now)
@@ -282,7 +282,7 @@ def _send_replicaof_noone(watch: Watch, master: Master, now: int) -> Outcome | N
 
 
 def _wait_promotion(watch: Watch, master: Master, now: int) -> Outcome | None:
-    """It goes on when its INFO comes: see `promoted`."""
+    """Check only for the timeout; `on_promoted` advances the state when INFO arrives."""
     return _timeout(master, now)
 
 
@@ -291,10 +291,9 @@ def _timeout(master: Master, now: int) -> Outcome | None:
 
 
 def promoted(watch: Watch, master: Master, replica: Replica) -> None:
-    """The chosen replica says that it is a master: from here on this is the configuration.
+    """Commit the new configuration once the selected replica reports the master role.
 
-    Its epoch is the one that the election was won in, so every Sentinel that hears of it takes it
-    over.
+    Its config epoch is that of the election, so every Sentinel that receives it adopts it.
     """
     master.config_epoch = master.failover_epoch
     move(watch, master, Outcome.PROMOTED)
@@ -303,7 +302,7 @@ def promoted(watch: Watch, master: Master, replica: Replica) -> None:
 
 
 def _reconf_replicas(watch: Watch, master: Master, now: int) -> Outcome | None:
-    """Send the next replicas to the new master, and see whether all have arrived."""
+    """Reconfigure the next replicas, `parallel-syncs` at a time, and check for completion."""
     chosen = master.promoted
     assert chosen is not None
     under_way = sum(each.reconf in _UNDER_WAY for each in master.replicas.values())
@@ -315,7 +314,7 @@ def _reconf_replicas(watch: Watch, master: Master, now: int) -> Outcome | None:
         if replica.reconf is Reconf.SENT:
             if now - replica.reconf_sent <= watch.state.timing.slave_reconf_timeout:
                 continue
-            # It is told once more and not waited for; its configuration is seen to later.
+            # Send the command once more but stop waiting; its configuration is fixed later.
             events.about(watch, NOTICE, "-slave-reconf-sent-timeout", replica)
             replica.reconf, replica.is_given_up = Reconf.NONE, True
         if replica.reconf is Reconf.NONE and not replica.link.is_disconnected:
@@ -324,12 +323,12 @@ def _reconf_replicas(watch: Watch, master: Master, now: int) -> Outcome | None:
 
 
 def _needs_reconf(replica: Replica) -> bool:
-    """Whether a replica is still to be brought to the new master."""
+    """Return whether a replica still has to be reconfigured to the new master."""
     return not (replica.is_promoted or replica.reconf is Reconf.DONE or replica.is_given_up)
 
 
 def _send_to(watch: Watch, replica: Replica, chosen: Replica, kind: str, now: int) -> bool:
-    """Tell a replica to follow the new master; returns whether it could be told."""
+    """Point a replica at the new master, and return whether the command could be sent."""
     if not send_replicaof(watch, replica, chosen.address):
         return False
     replica.reconf, replica.reconf_sent = Reconf.SENT, now
@@ -338,7 +337,7 @@ def _send_to(watch: Watch, replica: Replica, chosen: Replica, kind: str, now: in
 
 
 def _find_end(master: Master, chosen: Replica, now: int) -> Outcome | None:
-    """Whether all that can be done for the replicas was done."""
+    """Return the outcome that ends the reconfiguration, or None if it must continue."""
     if chosen.s_down:
         return None
     if now - master.state_since > master.failover_timeout:
@@ -349,7 +348,7 @@ def _find_end(master: Master, chosen: Replica, now: int) -> Outcome | None:
 
 
 def _send_the_rest(watch: Watch, master: Master, now: int) -> None:
-    """Time is over: tell the replicas that were not told yet, and leave it at that."""
+    """After the timeout, send a best-effort SLAVEOF to the replicas that have not had one."""
     chosen = master.promoted
     assert chosen is not None
     for replica in master.replicas.values():
@@ -359,7 +358,7 @@ def _send_the_rest(watch: Watch, master: Master, now: int) -> None:
 
 
 def finish(watch: Watch, master: Master) -> None:
-    """The new master takes the place of the old one."""
+    """Complete the failover: monitor the promoted replica as the master."""
     assert master.promoted is not None
     address = master.promoted.address
     move(watch, master, Outcome.SWITCHED)

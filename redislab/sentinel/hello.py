@@ -1,14 +1,13 @@
-"""Hellos: how Sentinels find each other, and learn of a newer configuration.
+"""Hello messages, by which Sentinels discover each other and spread new configurations.
 
-Every two seconds a Sentinel publishes who it is and whom it takes to be the master, on the channel
-`__sentinel__:hello` of every master and replica, and to every other Sentinel:
+Every two seconds, a Sentinel publishes its identity and its view of the master on the
+`__sentinel__:hello` channel of every master and replica, and to every other Sentinel:
 
-    ip,port,id,current epoch,master's name,master's ip,master's port,epoch of that configuration
+    ip,port,id,current epoch,master name,master ip,master port,master config epoch
 
-Who reads of an unknown Sentinel knows one more; who reads of a configuration of a greater epoch
-takes it over. Follows `sentinelProcessHelloMessage` and `sentinelSendHello` in `src/sentinel.c` of
-Redis 7.0, but for this: what cannot be a hello is logged, and so is a Sentinel that has our own id,
-and neither changes anything.
+A receiver adds unknown Sentinels and adopts a configuration with a higher epoch. Follows
+`sentinelProcessHelloMessage` and `sentinelSendHello` in `src/sentinel.c` of Redis 7.0, except that
+malformed hellos, and hellos from another Sentinel with our own ID, are logged and ignored.
 """
 
 from __future__ import annotations
@@ -32,22 +31,22 @@ from redislab.sentinel.timing import HELLO_CHANNEL
 if TYPE_CHECKING:
     from redislab.sentinel.watch import Watch
 
-# Most are hexadecimal digits, but `sentinel myid` takes what it is given.
+# IDs are usually hexadecimal, but `sentinel myid` accepts other characters.
 _ID = re.compile(r"[!-~]{40}")
 _NUMBER = re.compile(r"[0-9]{1,19}")
-_SHOWN_MAX = 200  # characters of a hello that is none
+_SHOWN_MAX = 200  # of a malformed hello
 
 
 class Hello(NamedTuple):
-    """What a hello says.
+    """A parsed hello message.
 
     Attributes:
-        sender: where the Sentinel is.
-        run_id: its id.
-        epoch: the greatest epoch that it has heard of.
-        name: of the master.
-        master: where it takes it to be.
-        config_epoch: the epoch of that.
+        sender: The sending Sentinel's address.
+        run_id: Its ID.
+        epoch: Its current epoch.
+        name: The master's name.
+        master: The master's address according to the sender.
+        config_epoch: The epoch of that configuration.
     """
 
     sender: Address
@@ -59,7 +58,7 @@ class Hello(NamedTuple):
 
 
 def read(state: SentinelState, text: str) -> Hello | None:
-    """A hello, or None for what cannot be one."""
+    """Parse a hello message; return None if it is malformed."""
     words = text.split(",")
     if len(words) != 8:
         return None
@@ -84,18 +83,18 @@ def read(state: SentinelState, text: str) -> Hello | None:
 
 
 def hear(watch: Watch, message: list[Reply]) -> None:
-    """What came on the channel of hellos."""
+    """Handle a message on the hello channel, skipping this Sentinel's own hellos."""
     match message:
         case [b"message", bytes(), bytes(text)]:
             is_ours = watch.state.my_id.encode() in text
             if not is_ours or not text.startswith(tuple(watch.own_prefixes)):
                 take(watch, text.decode("utf-8", "surrogateescape"))
         case _:
-            return  # the answer to SUBSCRIBE
+            return  # the reply to SUBSCRIBE
 
 
 def take(watch: Watch, text: str) -> None:
-    """A hello, heard on a channel or sent to us."""
+    """Process a hello that arrived on a channel or directly through PUBLISH."""
     state, now = watch.state, watch.host.now_ms()
     said = read(state, text)
     if said is None:
@@ -103,7 +102,7 @@ def take(watch: Watch, text: str) -> None:
         return
     master = state.masters.get(said.name)
     if master is None:
-        return  # others may watch it
+        return  # not monitored by this Sentinel
     if said.run_id.lower() == state.my_id.lower():
         watch.complain(f"Ignoring the Sentinel at {said.sender}: it has our own id")
         return
@@ -118,7 +117,7 @@ def take(watch: Watch, text: str) -> None:
 
 
 def _meet(watch: Watch, master: Master, said: Hello) -> Peer:
-    """Another Sentinel is new here, or at a new address."""
+    """Register a Sentinel that is new or has changed its address."""
     state = watch.state
     has_moved = forget_peer(watch, master, said.run_id)
     if has_moved:
@@ -127,7 +126,7 @@ def _meet(watch: Watch, master: Master, said: Hello) -> Peer:
     else:
         other = find_peer(state, master, said.sender, "")
         if other is not None:
-            # Nobody else can be where this one is.
+            # Two Sentinels cannot share an address, so drop the old one.
             events.about(watch, events.NOTICE, "+sentinel-invalid-addr", other)
             for each in state.masters.values():
                 forget_peer(watch, each, other.run_id)
@@ -142,7 +141,7 @@ def _meet(watch: Watch, master: Master, said: Hello) -> Peer:
 
 
 def _move_twins(watch: Watch, peer: Peer) -> None:
-    """A Sentinel has moved: call it at its new address for the sake of all masters."""
+    """Apply a Sentinel's new address to its entries under all masters, and reconnect."""
     moved = 0
     for master in watch.state.masters.values():
         twin = master.peers.get(peer.run_id)
@@ -159,7 +158,7 @@ def _move_twins(watch: Watch, peer: Peer) -> None:
 
 
 def _learn(watch: Watch, master: Master, peer: Peer, said: Hello) -> None:
-    """The configuration of another Sentinel is newer than ours: take it over."""
+    """Adopt another Sentinel's newer configuration for a master."""
     master.config_epoch = said.config_epoch
     if is_same(watch.state, master.address, said.master):
         return
@@ -171,7 +170,7 @@ def _learn(watch: Watch, master: Master, peer: Peer, said: Hello) -> None:
 
 
 def tell_switch(watch: Watch, master: Master, address: Address) -> None:
-    """Tell that the master is another one from now on."""
+    """Emit `+switch-master` with the master's old and new address."""
     state, before = watch.state, master.address
     words = (
         f"{master.name} {shown(state, before)} {before.port} {shown(state, address)} {address.port}"
@@ -179,11 +178,11 @@ def tell_switch(watch: Watch, master: Master, address: Address) -> None:
     events.tell(watch, events.WARNING, "+switch-master", words, master)
 
 
-# -- our own -------------------------------------------------------------------------------------
+# -- sending hellos ------------------------------------------------------------------------------
 
 
 def send(watch: Watch, instance: Instance) -> bool:
-    """Tell an instance who we are and whom we take to be the master; returns whether we could."""
+    """Publish a hello to an instance, and return whether it could be sent."""
     state, master = watch.state, master_of(instance)
     if instance.link.is_disconnected:
         return False
@@ -203,13 +202,13 @@ def send(watch: Watch, instance: Instance) -> bool:
 
 
 def take_published(watch: Watch, instance: Instance, reply: Reply) -> None:
-    """Our hello was published, or not: then it is sent again at once."""
+    """Record that a hello was published; after an error, the next timer run sends it again."""
     if not isinstance(reply, Failure):
         instance.hello_sent = watch.host.now_ms()
 
 
 def hurry(watch: Watch, master: Master) -> None:
-    """Send a hello to everybody around a master as soon as the timer runs."""
+    """Make a hello due for a master and all its replicas and Sentinels on the next timer run."""
     late = watch.state.timing.publish_period + 1
     for instance in (master, *master.peers.values(), *master.replicas.values()):
         instance.hello_sent = max(0, instance.hello_sent - late)

@@ -1,7 +1,7 @@
-"""What a Sentinel needs of its surroundings.
+"""The interface through which the Sentinel logic uses the server that it runs in.
 
-The decisions, the links and the timer know no node: they are handed a `SentinelHost`, which
-`node.py` is. Connections they make themselves, on the host's loop.
+The decisions, links and timer depend only on `SentinelHost`, which `node.py` implements. They open
+their own connections, on the host's event loop.
 """
 
 from __future__ import annotations
@@ -13,62 +13,62 @@ from redislab.server.host import Host
 
 
 class SentinelHost(Host, Protocol):
-    """Where a Sentinel runs."""
+    """The server that hosts a Sentinel."""
 
     @property
     def port(self) -> int:
-        """The port that it listens on, which is what it tells others unless told otherwise."""
+        """The listening port, which is announced unless `announce-port` is set."""
         ...
 
     @property
     def password(self) -> str:
-        """Its `requirepass`; empty for none.
+        """The `requirepass` setting; empty if unset.
 
-        It logs in to other Sentinels with it as well, unless told otherwise.
+        It is also the password for other Sentinels, unless `sentinel-pass` is set.
         """
         ...
 
     @property
     def source_address(self) -> str:
-        """The address that its connections come from (`bind-source-addr`); empty for any."""
+        """The source address for outgoing connections (`bind-source-addr`); empty for any."""
         ...
 
     def announce(self, channel: bytes, message: bytes) -> None:
-        """Send a message to those who listen to a channel of this Sentinel."""
+        """Publish a message to this Sentinel's own subscribers."""
         ...
 
     def flush_config(self) -> bool:
-        """The state has changed: rewrite the configuration file at once, and say so in the log.
+        """Rewrite the configuration file with the current state, and log the result.
 
         Returns:
-            Whether that went well.
+            Whether the write succeeded.
         """
         ...
 
     def run_script(
         self, arguments: Sequence[str], ended: Callable[[int, int, int], None]
     ) -> int | None:
-        """Run a program, without waiting for its end.
+        """Start a script without waiting for it to finish.
 
-        One that cannot be executed ends with the exit code 2.
+        A script that cannot be executed ends with exit code 2.
 
         Args:
-            arguments: the program's path, and what it is given.
-            ended: is called once, at the end: with the process id, the exit code and the signal
-                that ended it, 0 for none.
+            arguments: The script's path and arguments.
+            ended: Called once when it exits, with the process ID, the exit code and the terminating
+                signal (0 for none).
 
         Returns:
-            The process id; None if there are no programs here, which the log is told.
+            The process ID, or None (with a log message) if this host cannot run programs.
 
         Raises:
-            OSError: no process could be made.
+            OSError: The process could not be created.
         """
         ...
 
     def kill_script(self, process_id: int) -> None:
-        """Kill a program that `run_script` has started; its `ended` is called as ever."""
+        """Kill a script that `run_script` started; its `ended` callback is still called."""
         ...
 
     def die(self, code: int) -> None:
-        """End at once, as a process does with `exit`."""
+        """Exit immediately with this exit code."""
         ...

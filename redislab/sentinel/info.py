@@ -1,10 +1,9 @@
-"""What an instance's INFO tells, and what follows from it.
+"""Parse a monitored instance's INFO, and update the Sentinel's state from it.
 
-INFO is how a Sentinel finds a master's replicas, and how it sees that an instance has restarted,
-has changed its role, follows another master than it should, or has become what a failover made of
-it. `read` takes the text apart into plain data, `take` draws the conclusions. Follows
-`sentinelRefreshInstanceInfo` in `src/sentinel.c` of Redis 7.0, but for this: a text without a role
-is none, and a replica at no address is logged.
+Through INFO, a Sentinel discovers a master's replicas and detects restarts, role changes, replicas
+of the wrong master, and the progress of a failover. `parse` turns the text into plain data, and
+`process` acts on it. Follows `sentinelRefreshInstanceInfo` in `src/sentinel.c` of Redis 7.0, except
+that an INFO without a role is ignored and an invalid replica address is logged.
 """
 
 from __future__ import annotations
@@ -35,8 +34,8 @@ if TYPE_CHECKING:
 
 _PRIORITY_MAX = 2**31 - 1
 _RUN_ID_BYTES = 40
-_SHOWN_MAX = 100  # characters of an address that is none
-# The lines that a Sentinel reads, of some two hundred.
+_SHOWN_MAX = 100  # of an invalid address
+# Finds the few INFO lines that a Sentinel needs, out of about two hundred.
 _LINES = re.compile(
     rb"\r\n(run_id|role|slave[0-9][^:\r]*|master_(?:link_down_since_seconds|host|port"
     rb"|link_status)|slave_priority|slave_repl_offset|replica_announced):([^\r]*)"
@@ -48,16 +47,16 @@ _REPLICA_OLD = re.compile(rb"([^,]*),([^,]*),")
 
 @dataclass(slots=True)
 class Report:
-    """What an INFO says, as far as a Sentinel reads it; None for what it does not say.
+    """The INFO fields that a Sentinel uses; None for those that are missing.
 
     Attributes:
-        role: what the instance calls itself.
-        run_id: of this run of it.
-        replicas: where it sees its replicas.
-        link_down_ms: how long its link to its master is down.
-        master_host, master_port: whom it follows.
-        link_is_up: whether that link is up.
-        priority, offset, announced: of a replica.
+        role: The role that the instance reports.
+        run_id: Its run ID.
+        replicas: The addresses of its replicas.
+        link_down_ms: How long its master link has been down.
+        master_host, master_port: Its master.
+        link_is_up: Whether its master link is up.
+        priority, offset, announced: A replica's priority, offset and `replica-announced`.
     """
 
     role: Role | None = None
@@ -73,9 +72,9 @@ class Report:
 
 
 def read(text: bytes) -> Report:
-    """Take an INFO apart."""
+    """Parse the text of an INFO reply."""
     report = Report()
-    # An expression that begins with a fixed text is found some five times as fast.
+    # A regex with a literal prefix matches about five times faster.
     for name, value in _LINES(b"\r\n" + text):
         if name == b"run_id":
             if len(value) >= _RUN_ID_BYTES:
@@ -97,7 +96,7 @@ def read(text: bytes) -> Report:
 
 
 def _read_replica(report: Report, name: bytes, value: bytes) -> None:
-    """A line that counts only after the one that says that it is a replica."""
+    """Parse a field that is valid only after `role:slave`."""
     if name == b"master_host":
         report.master_host = value.decode("utf-8", "replace")
     elif name == b"master_port":
@@ -113,7 +112,7 @@ def _read_replica(report: Report, name: bytes, value: bytes) -> None:
 
 
 def _replica_address(value: bytes) -> Address | None:
-    """Where a master sees a replica, in the format of today or in that of old."""
+    """Parse a replica's address from a master's `slaveN` line, in the current or old format."""
     host, port = _REPLICA_IP.search(value), _REPLICA_PORT.search(value)
     if host is None:
         old = _REPLICA_OLD.match(value)
@@ -125,17 +124,17 @@ def _replica_address(value: bytes) -> Address | None:
     return Address(found[0].decode("utf-8", "replace"), strtoll(found[1]))
 
 
-# -- what follows ----------------------------------------------------------------------------------
+# -- acting on a report ----------------------------------------------------------------------------
 
 
 def take_answer(watch: Watch, instance: Instance, reply: Reply) -> None:
-    """The answer to INFO."""
+    """Process the reply to INFO if it is a bulk string."""
     if isinstance(reply, bytes) and not isinstance(reply, Status | Failure):
         take(watch, instance, reply)
 
 
 def take(watch: Watch, instance: Instance, text: bytes) -> None:
-    """An INFO has come."""
+    """Update an instance from its INFO, and correct its role or master if needed."""
     now = watch.host.now_ms()
     report = read(text)
     instance.info, instance.info_time = text, now
@@ -151,7 +150,7 @@ def take(watch: Watch, instance: Instance, text: bytes) -> None:
         if report.role is Role.REPLICA:
             _update(instance, report, now)
     _note_role(watch, instance, report.role, now)
-    # With a clock that is not to be trusted, it is only noted what there is.
+    # In TILT mode, only record the state and take no action.
     if watch.state.tilt or not isinstance(instance, Replica):
         return
     if report.role is Role.MASTER:
@@ -162,7 +161,7 @@ def take(watch: Watch, instance: Instance, text: bytes) -> None:
 
 
 def _note_run(watch: Watch, instance: Instance, report: Report, now: int) -> None:
-    """Another run id is that of a process that has restarted."""
+    """Record the run ID; a changed one means that the instance has restarted."""
     if report.run_id is None or report.run_id == instance.run_id:
         return
     if instance.run_id:
@@ -173,7 +172,7 @@ def _note_run(watch: Watch, instance: Instance, report: Report, now: int) -> Non
 
 
 def _note_replica(watch: Watch, master: Master, address: Address) -> None:
-    """A master has a replica, which may be new."""
+    """Start monitoring a replica that a master has listed, unless it is already known."""
     state = watch.state
     is_watched = state.masters.get(master.name) is master
     if not is_watched or find_replica(state, master, address) is not None:
@@ -193,7 +192,7 @@ def _note_replica(watch: Watch, master: Master, address: Address) -> None:
 
 
 def _update(replica: Replica, report: Report, now: int) -> None:
-    """What a replica says of itself."""
+    """Copy a replica's reported replication fields into its record."""
     host, port = report.master_host, report.master_port
     if host is not None and host.lower() != replica.master_host.lower():
         replica.master_host, replica.conf_changed = host, now
@@ -215,19 +214,19 @@ def _note_role(watch: Watch, instance: Instance, role: Role, now: int) -> None:
     instance.role_reported, instance.role_reported_time = role, now
     if isinstance(instance, Replica) and role is Role.REPLICA:
         instance.conf_changed = now
-    # As it should be, or not.
+    # "+" if the new role is the expected one, "-" if not.
     kind = "+role-change" if role is instance.role else "-role-change"
     events.about(watch, events.VERBOSE, kind, instance, f" new reported role is {role.value}")
 
 
 def _meet_master(watch: Watch, replica: Replica, now: int) -> None:
-    """What should be a replica is a master: the one that we promoted, or one of yesterday."""
+    """Handle a replica that reports the master role: the promoted one, or a former master."""
     master = replica.master
     if replica.is_promoted:
         if master.state is FailoverState.WAIT_PROMOTION:
             failover.promoted(watch, master, replica)
         return
-    # Whoever made it one is given the time to tell us.
+    # Wait first, in case another Sentinel promoted it and its hello has not arrived yet.
     patience = watch.state.timing.publish_period * 4
     if (
         looks_sane(watch, master, now)
@@ -239,7 +238,7 @@ def _meet_master(watch: Watch, replica: Replica, now: int) -> None:
 
 
 def _check_followed(watch: Watch, replica: Replica, now: int) -> None:
-    """A replica that has followed another master for long is told to follow ours."""
+    """Reconfigure a replica that has had the wrong master for longer than `failover-timeout`."""
     master, patience = replica.master, replica.master.failover_timeout
     if (
         not _follows(watch, replica, master.address)
@@ -252,7 +251,7 @@ def _check_followed(watch: Watch, replica: Replica, now: int) -> None:
 
 
 def _note_progress(watch: Watch, replica: Replica) -> None:
-    """A replica that was sent to the new master is on its way, or has arrived."""
+    """Advance a replica's reconfiguration state during a failover."""
     promoted = replica.master.promoted
     if (
         replica.reconf is Reconf.SENT
@@ -267,12 +266,12 @@ def _note_progress(watch: Watch, replica: Replica) -> None:
 
 
 def _follows(watch: Watch, replica: Replica, address: Address) -> bool:
-    """Whether a replica says that it follows who is at this address."""
+    """Return whether a replica reports this address as its master."""
     return is_same(watch.state, address, Address(replica.master_host, replica.master_port))
 
 
 def looks_sane(watch: Watch, master: Master, now: int) -> bool:
-    """Whether a master is one in its own eyes too, and was heard of lately."""
+    """Return whether a master reports the master role, is not down, and has a recent INFO."""
     return (
         master.role_reported is Role.MASTER
         and not master.s_down

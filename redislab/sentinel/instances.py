@@ -1,8 +1,8 @@
-"""Instances come and go: masters, their replicas and the other Sentinels.
+"""Add, find and remove monitored instances: masters, replicas and other Sentinels.
 
-What is new is made over the plain state, as a configuration file does it too; what goes away takes
-its links along, and so needs a `Watch`. Follows `createSentinelRedisInstance`,
-`sentinelResetMaster` and their neighbors in `src/sentinel.c` of Redis 7.0.
+Adding needs only the plain state, so the config parser can do it too. Removing also closes links,
+so it needs a `Watch`. Follows `createSentinelRedisInstance`, `sentinelResetMaster` and their
+neighbors in `src/sentinel.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -27,14 +27,14 @@ if TYPE_CHECKING:
 
 
 class InstanceError(Exception):
-    """An instance cannot be made; the message is Redis' own."""
+    """An instance cannot be created; the message is that of Redis."""
 
 
 def add_master(state: SentinelState, name: str, address: Address, quorum: int, now: int) -> Master:
-    """Watch a master from now on.
+    """Start monitoring a master.
 
     Raises:
-        InstanceError: there is one of that name, or the address is none.
+        InstanceError: The name is taken, or the address is invalid.
     """
     _check(state, address)
     if name in state.masters:
@@ -55,10 +55,10 @@ def add_master(state: SentinelState, name: str, address: Address, quorum: int, n
 
 
 def add_replica(state: SentinelState, master: Master, address: Address, now: int) -> Replica:
-    """A master has this replica.
+    """Add a replica to a master.
 
     Raises:
-        InstanceError: it is known, or the address is none.
+        InstanceError: The replica is already known, or the address is invalid.
     """
     _check(state, address)
     name = replica_name(state, address)
@@ -81,10 +81,10 @@ def add_replica(state: SentinelState, master: Master, address: Address, now: int
 
 
 def add_peer(state: SentinelState, master: Master, address: Address, run_id: str, now: int) -> Peer:
-    """Another Sentinel watches this master.
+    """Add another Sentinel that monitors this master.
 
     Raises:
-        InstanceError: it is known, or the address is none.
+        InstanceError: The Sentinel is already known, or the address is invalid.
     """
     _check(state, address)
     if run_id in master.peers:
@@ -114,12 +114,12 @@ def _check(state: SentinelState, address: Address) -> None:
 
 
 def replica_name(state: SentinelState, address: Address) -> str:
-    """What a replica is called: its address."""
+    """Return a replica's name, which is its `host:port`."""
     return str(Address(shown(state, address), address.port))
 
 
 def find_master(state: SentinelState, address: Address) -> Master | None:
-    """The master that is watched at an address."""
+    """Return the monitored master at an address, if any."""
     for master in state.masters.values():
         if is_same(state, master.address, address):
             return master
@@ -127,16 +127,16 @@ def find_master(state: SentinelState, address: Address) -> Master | None:
 
 
 def spread_down_after(master: Master) -> None:
-    """What holds for a master holds for its replicas and Sentinels."""
+    """Copy a master's `down-after-milliseconds` to its replicas and Sentinels."""
     for instance in (*master.replicas.values(), *master.peers.values()):
         instance.down_after = master.down_after
 
 
 def find_replica(state: SentinelState, master: Master, address: Address) -> Replica | None:
-    """The replica of a master at an address."""
+    """Return a master's replica at an address, if any."""
     found = master.replicas.get(replica_name(state, address))
     if found is None and state.resolve_hostnames:
-        # Its name is from a time at which its host was not known, or had another address.
+        # The replica may have been named before its host was resolved, or under an older IP.
         same = (each for each in master.replicas.values() if is_same(state, each.address, address))
         found = next(same, None)
     return found
@@ -145,7 +145,7 @@ def find_replica(state: SentinelState, master: Master, address: Address) -> Repl
 def find_peer(
     state: SentinelState, master: Master, address: Address | None, run_id: str
 ) -> Peer | None:
-    """The Sentinel of this id (empty for any) at this address (None for any)."""
+    """Return the Sentinel with this ID (empty for any) and address (None for any), if any."""
     for peer in master.peers.values():
         if run_id and peer.run_id != run_id:
             continue
@@ -155,7 +155,7 @@ def find_peer(
 
 
 def forget_peer(watch: Watch, master: Master, run_id: str) -> bool:
-    """Forget the Sentinel of this id; returns whether it was known."""
+    """Remove the Sentinel with this ID, and return whether it was known."""
     peer = master.peers.pop(run_id, None)
     if peer is None:
         return False
@@ -164,7 +164,7 @@ def forget_peer(watch: Watch, master: Master, run_id: str) -> bool:
 
 
 def remove_master(watch: Watch, master: Master) -> bool:
-    """Watch a master no longer (SENTINEL REMOVE); tell whether the configuration was saved."""
+    """Stop monitoring a master (SENTINEL REMOVE); return whether the config was saved."""
     events.about(watch, events.WARNING, "-monitor", master)
     _forget_all(watch, master, keep_peers=False)
     watch.links.release(master)
@@ -173,9 +173,9 @@ def remove_master(watch: Watch, master: Master) -> bool:
 
 
 def reset_master(watch: Watch, master: Master, *, keep_peers: bool = False) -> None:
-    """Forget what was found out about a master; a failover under way is given up.
+    """Clear everything discovered about a master, and abort any failover in progress.
 
-    The command RESET also tells of it with a `+reset-master`.
+    SENTINEL RESET additionally emits `+reset-master`.
     """
     now = watch.host.now_ms()
     _forget_all(watch, master, keep_peers=keep_peers)
@@ -195,7 +195,7 @@ def reset_master(watch: Watch, master: Master, *, keep_peers: bool = False) -> N
 
 
 def switch_master(watch: Watch, master: Master, address: Address) -> None:
-    """The master is another one from now on; the one of before is watched as its replica."""
+    """Change a master's address, and monitor the old master as one of its replicas."""
     state, before = watch.state, master.address
     replicas = [
         replica.address
@@ -214,7 +214,7 @@ def switch_master(watch: Watch, master: Master, address: Address) -> None:
 
 
 def current_address(master: Master) -> Address:
-    """Where a master is, or will be: a promoted replica counts once it has said that it is one."""
+    """Return the master's address, or the promoted replica's once its promotion is confirmed."""
     if master.promoted is not None and master.state in _PROMOTED:
         return master.promoted.address
     return master.address

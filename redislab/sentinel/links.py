@@ -1,10 +1,9 @@
-"""The connections to those who are watched: one for commands, one for Pub/Sub.
+"""A Sentinel's connections to its instances: one for commands and one for Pub/Sub.
 
-Commands are sent without waiting for answers, which come in the same order; what is to become of an
-answer is kept beside it. What has been said in a row goes out in one piece. Whoever sends what was
-not asked for, or no RESP at all, is hung up on and called again a second later. Follows
-`sentinelReconnectInstance`, `releaseInstanceLink` and their neighbors in `src/sentinel.c` of Redis
-7.0, and what hiredis does for them.
+Commands are pipelined, and a queue matches each reply to its callback. Consecutive commands are
+sent in one write. A peer that sends unsolicited replies or invalid RESP is disconnected, and
+reconnected a second later. Follows `sentinelReconnectInstance`, `releaseInstanceLink` and their
+neighbors in `src/sentinel.c` of Redis 7.0, and the work that hiredis does for them.
 """
 
 from __future__ import annotations
@@ -26,7 +25,7 @@ from redislab.wire.resp import bulks
 if TYPE_CHECKING:
     from redislab.sentinel.watch import Watch
 
-# What is done with an answer.
+# The callback for a reply.
 Answered = Callable[["Watch", Instance, Reply], None]
 
 
@@ -34,8 +33,8 @@ class Links:
     """All connections of a Sentinel.
 
     Attributes:
-        watch: whose they are.
-        commands, pubsub: the connections of a link, as long as they are there.
+        watch: The Sentinel that owns them.
+        commands, pubsub: The open or connecting connections, by link.
     """
 
     def __init__(self, watch: Watch) -> None:
@@ -48,7 +47,7 @@ class Links:
     # -- making connections ----------------------------------------------------------------------
 
     def reconnect(self, instance: Instance, now: int) -> None:
-        """Begin what connections an instance should have and has not, once a second at most."""
+        """Open an instance's missing connections, at most once per second."""
         link = instance.link
         if not instance.address.port:
             return
@@ -71,7 +70,7 @@ class Links:
         link.is_disconnected = False
 
     def _introduce(self, instance: Instance, wire: Wire, kind: str) -> None:
-        """Log in where there is a password, and give the connection a name."""
+        """Send AUTH if there is a password, and name the connection with CLIENT SETNAME."""
         words = self._credentials(instance)
         if words:
             self._send(wire, instance, "AUTH", words, answers.take_auth)
@@ -79,7 +78,7 @@ class Links:
         self._send(wire, instance, "CLIENT", (b"SETNAME", name.encode()), answers.discard)
 
     def _credentials(self, instance: Instance) -> tuple[bytes, ...]:
-        """User and password for an instance, or the password alone, or nothing."""
+        """Return the AUTH arguments for an instance: user and password, password only, or none."""
         state = self.watch.state
         if isinstance(instance, Peer):
             user, password = state.auth_user, state.auth_pass
@@ -93,7 +92,7 @@ class Links:
         words = (user, password) if user else (password,)
         return tuple(word.encode("utf-8", "surrogateescape") for word in words)
 
-    # -- saying something ------------------------------------------------------------------------
+    # -- sending commands ------------------------------------------------------------------------
 
     def send(
         self,
@@ -105,13 +104,13 @@ class Links:
         """Send a command to an instance.
 
         Args:
-            instance: to whom.
-            command: its name, in capitals, before any renaming.
-            arguments: of it.
-            answered: what is done with the answer; None is nothing.
+            instance: The recipient.
+            command: The command name in uppercase, before any renaming.
+            arguments: The command's arguments.
+            answered: The reply callback; None discards the reply.
 
         Returns:
-            Whether there is a connection to send it on.
+            Whether there was a connection to send it on.
         """
         wire = self.commands.get(instance.link)
         if wire is None:
@@ -139,30 +138,30 @@ class Links:
         wire.say(data)
 
     def name(self, instance: Instance, command: str) -> bytes:
-        """The name of a command, as the servers of an instance's master know it."""
+        """Return a command's name after applying the master's `rename-command` settings."""
         renamed = master_of(instance).renamed_commands
         if renamed:
             command = renamed.get(command.lower(), command)
         return command.encode("utf-8", "surrogateescape")
 
     def local_host(self, instance: Instance) -> str:
-        """Our own IP address, as an instance sees it; empty while there is no connection."""
+        """Return the local IP address of an instance's connection; empty if not connected."""
         wire = self.commands.get(instance.link)
         if wire is None or wire.transport is None:
             return ""
         return str(wire.transport.get_extra_info("sockname", ("",))[0])
 
     def flush(self) -> None:
-        """Send what was said."""
+        """Write the queued commands of all connections."""
         if self._unsent:
             unsent, self._unsent = self._unsent, {}
             for wire in unsent:
                 wire.flush()
 
-    # -- ending connections ----------------------------------------------------------------------
+    # -- closing connections ---------------------------------------------------------------------
 
     def close_commands(self, link: Link) -> None:
-        """Hang up the connection for commands; what was asked on it stays without answer."""
+        """Close a link's command connection, dropping its pending replies."""
         wire = self.commands.get(link)
         if wire is not None:
             self.lost(wire)
@@ -170,14 +169,14 @@ class Links:
             wire.close()
 
     def close_pubsub(self, link: Link) -> None:
-        """Hang up the one for Pub/Sub."""
+        """Close a link's Pub/Sub connection."""
         wire = self.pubsub.get(link)
         if wire is not None:
             self.lost(wire)
             wire.close()
 
     def release(self, instance: Instance) -> None:
-        """An instance is gone: hang up, unless others share its link."""
+        """Release a removed instance's link, and close it unless other instances share it."""
         link = instance.link
         link.owners -= 1
         if link.owners:
@@ -189,7 +188,7 @@ class Links:
         self.close_pubsub(link)
 
     def share(self, peer: Peer) -> bool:
-        """Use the link to the same Sentinel that is there for another master, if there is one."""
+        """Reuse another master's link to the same Sentinel, and return whether there was one."""
         if not peer.run_id or peer.link.owners > 1:
             return False
         for master in self.watch.state.masters.values():
@@ -203,7 +202,7 @@ class Links:
         return False
 
     def lost(self, wire: Wire) -> None:
-        """A connection is one no more: it has ended by itself, or is to be ended."""
+        """Remove a connection that has closed or is about to be closed."""
         link = wire.link
         if self.commands.get(link) is wire:
             del self.commands[link]
@@ -215,33 +214,33 @@ class Links:
             link.is_disconnected = True
 
     def unsent(self, wire: Wire) -> None:
-        """Something was said on a connection."""
+        """Mark a connection as having queued data for the next `flush`."""
         self._unsent[wire] = None
 
     def stop(self) -> None:
-        """Hang up everywhere."""
+        """Close all connections."""
         for link in list(self.commands):
             self.close_commands(link)
         for link in list(self.pubsub):
             self.close_pubsub(link)
 
     def complain(self, instance: Instance, words: str) -> None:
-        """Log what is wrong with an instance, but not again and again."""
+        """Log a rate-limited warning about an instance."""
         self.watch.complain(f"{events.identify(self.watch.state, instance)} {words}")
 
 
 class Wire(asyncio.Protocol):
-    """One connection, from the moment at which it is begun.
+    """One connection to an instance, from the start of the connection attempt.
 
     Args:
-        links: what it is one of.
-        instance: whom it leads to.
-        is_pubsub: it is the one for Pub/Sub.
+        links: The owning registry.
+        instance: The instance to connect to.
+        is_pubsub: Whether this is the Pub/Sub connection.
 
     Attributes:
-        link: which link it is a part of.
-        transport: None before TCP has connected.
-        waiting: what is to be done with the answers that are due, and whose they are.
+        link: The link that it belongs to.
+        transport: None until TCP has connected.
+        waiting: The callback and instance for each pending reply.
     """
 
     def __init__(self, links: Links, instance: Instance, *, is_pubsub: bool = False) -> None:
@@ -278,7 +277,7 @@ class Wire(asyncio.Protocol):
             self._end()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """TCP has connected: what was said meanwhile is sent."""
+        """Send the data that was queued while connecting."""
         self.transport = cast("asyncio.Transport", transport)
         if self._is_closed:
             self.transport.abort()
@@ -286,29 +285,29 @@ class Wire(asyncio.Protocol):
             self.flush()
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """The connection is gone, by whatever cause."""
+        """Unregister the connection, whatever the cause of the disconnect."""
         self._end()
 
     def say(self, data: bytes) -> None:
-        """Send bytes, together with what else is said in a row."""
+        """Queue bytes for the next `flush`."""
         self._outgoing.append(data)
         self.links.unsent(self)
 
     def flush(self) -> None:
-        """Send what was said."""
+        """Write the queued data, if connected."""
         if self.transport is not None and self._outgoing and not self._is_closed:
             self.transport.write(b"".join(self._outgoing))
             self._outgoing.clear()
 
     def forget(self, instance: Instance) -> None:
-        """An instance is gone: nothing is done with what it was going to be told."""
+        """Discard the pending replies of a removed instance."""
         self.waiting = deque(
             (answers.discard if whose is instance else answered, whose)
             for answered, whose in self.waiting
         )
 
     def close(self) -> None:
-        """Hang up."""
+        """Close the connection, or cancel the connection attempt."""
         if self._is_closed:
             return
         self._is_closed = True
@@ -323,7 +322,7 @@ class Wire(asyncio.Protocol):
             self.links.lost(self)
 
     def data_received(self, data: bytes) -> None:
-        """Answers and messages."""
+        """Parse and dispatch replies and Pub/Sub messages; close the connection on invalid data."""
         watch = self.links.watch
         try:
             for reply in self._reader.feed(data):
@@ -347,7 +346,7 @@ class Wire(asyncio.Protocol):
             self.link.pubsub_heard = watch.host.now_ms()
             hello.hear(watch, reply)
         elif isinstance(reply, Failure):
-            # It has no room for another client, or it does not let us subscribe.
+            # The instance has reached maxclients, or has rejected SUBSCRIBE.
             self._hang_up()
         else:
             raise GarbageError("what it was not asked for")

@@ -1,4 +1,4 @@
-"""`redislab sentinel`: a Sentinel as a program, started and stopping as redis-sentinel does."""
+"""The `redislab sentinel` command, which starts and stops like redis-sentinel."""
 
 from __future__ import annotations
 
@@ -16,10 +16,10 @@ SENTINEL = Kind(
 
 
 def main(argv: list[str]) -> int:
-    """Run a Sentinel until it is told to stop.
+    """Run a Sentinel until it is shut down.
 
     Args:
-        argv: what redis-sentinel takes: `sentinel.conf [--directive value ...]`.
+        argv: The arguments of redis-sentinel: `sentinel.conf [--directive value ...]`.
 
     Returns:
         The exit code: 0 after a clean stop, 1 for a bad configuration or an address in use.

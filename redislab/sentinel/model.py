@@ -1,9 +1,8 @@
-"""What a Sentinel knows, as plain data: itself, its masters, their replicas and Sentinels.
+"""A Sentinel's state as plain data: itself, its masters, their replicas and other Sentinels.
 
-Nothing here acts, waits or decides. Times are whole milliseconds since the epoch on the
-Sentinel's clock, and 0 stands for "never", as in `sentinelRedisInstance` and `instanceLink` of
-`src/sentinel.c` of Redis 7.0. Dictionaries keep the order in which instances were found, so that
-a simulation does not depend on a hash.
+This module has no logic or I/O. Times are integer Unix milliseconds on the Sentinel's clock, with 0
+for "never", as in `sentinelRedisInstance` and `instanceLink` of `src/sentinel.c` of Redis 7.0.
+Dictionaries keep instances in discovery order, so that simulations are deterministic.
 """
 
 from __future__ import annotations
@@ -22,7 +21,7 @@ from redislab.sentinel.timing import (
 
 
 class Address(NamedTuple):
-    """Where an instance is: an IP address or a host's name, and a port."""
+    """An instance's IP address or hostname, and its port."""
 
     host: str
     port: int
@@ -32,7 +31,7 @@ class Address(NamedTuple):
 
 
 class Role(Enum):
-    """What an instance is, by the word that event lines use."""
+    """The role of an instance; the values are the words used in events."""
 
     MASTER = "master"
     REPLICA = "slave"
@@ -40,7 +39,7 @@ class Role(Enum):
 
 
 class FailoverState(Enum):
-    """How far a failover is, by the word that SENTINEL MASTER answers."""
+    """The state of a failover; the values are those that SENTINEL MASTER reports."""
 
     NONE = "none"
     WAIT_START = "wait_start"
@@ -52,7 +51,7 @@ class FailoverState(Enum):
 
 
 class Reconf(Enum):
-    """How far a replica is on its way to a new master."""
+    """The progress of a replica's reconfiguration to a new master."""
 
     NONE = ""
     SENT = "reconf_sent"
@@ -62,26 +61,26 @@ class Reconf(Enum):
 
 @dataclass(slots=True, eq=False)
 class Link:
-    """What is known of the connections to one process.
+    """The state of the connections to one process (`instanceLink`).
 
-    Those who watch several masters meet one and the same other Sentinel for each of them, and share
-    one `Link` to it. A connection is there from the moment at which it is begun: what is said on it
-    before TCP has connected is kept, and counts as pending.
+    When several masters are monitored by the same other Sentinel, their entries for it share one
+    `Link`. A connection counts as open from the start of the attempt: commands sent before TCP has
+    connected are queued and count as pending.
 
     Attributes:
-        is_disconnected: one of the connections that it should have is not there.
-        has_commands: the connection for commands is there.
-        has_pubsub: the one for Pub/Sub is; Sentinels have none.
-        pending: commands sent and not answered yet.
-        commands_since: when the connection for commands was begun.
-        pubsub_since: when the one for Pub/Sub was begun.
-        pubsub_heard: when something came on it last.
-        available: when it answered PING with an answer that counts as alive last.
-        asked: when the oldest PING that is not answered yet was sent; 0 when all are answered.
-        ping_sent: when the last PING was sent.
-        ping_answered: when any answer to a PING came last.
-        tried: when connecting was last tried.
-        owners: how many instances share it.
+        is_disconnected: Whether a required connection is missing.
+        has_commands: Whether the command connection is open.
+        has_pubsub: Whether the Pub/Sub connection is open; links to Sentinels have none.
+        pending: The number of commands that await a reply.
+        commands_since: When the command connection was opened.
+        pubsub_since: When the Pub/Sub connection was opened.
+        pubsub_last_activity: When the last Pub/Sub message arrived.
+        last_available: When the last valid PING reply arrived.
+        pending_ping_since: When the oldest unanswered PING was sent; 0 if there is none.
+        ping_sent: When the last PING was sent.
+        ping_answered: When the last PING reply of any kind arrived.
+        last_reconnect: When the last connection attempt started.
+        refcount: The number of instances that share the link.
     """
 
     is_disconnected: bool = True
@@ -100,25 +99,24 @@ class Link:
 
     @classmethod
     def made_at(cls, now: int) -> Link:
-        """The link to an instance that was just heard of: it is given the benefit of the doubt."""
+        """Create the link of a new instance, with its timeouts starting now."""
         return cls(available=now, asked=now, ping_answered=now)
 
 
 @dataclass(slots=True, eq=False)
 class Instance:
-    """What master, replica and Sentinel have in common.
+    """The fields common to monitored masters, replicas and Sentinels.
 
     Attributes:
-        name: a master's is what its Sentinels call it, a replica's is its address, a Sentinel's its
-            id once that is known.
-        run_id: as it tells itself; empty while unknown.
-        down_after: milliseconds of silence after which it is subjectively down.
-        s_down, s_down_since: whether, and since when, it is subjectively down.
-        info_time: when its INFO came last.
-        info: that text, for SENTINEL INFO-CACHE.
-        role_reported, role_reported_time: what its INFO says it is, and since when it says so.
-        hello_sent: when we last told it our hello.
-        kill_sent: SCRIPT KILL was sent because it answered -BUSY.
+        name: A master's configured name, a replica's address, or a Sentinel's ID once known.
+        run_id: Its reported run ID; empty while unknown.
+        down_after: The milliseconds without a reply after which it is subjectively down.
+        s_down, s_down_since: Whether, and since when, it is subjectively down.
+        info_time: When its last INFO reply arrived.
+        info: The text of that reply, for SENTINEL INFO-CACHE.
+        role_reported, role_reported_time: The role in its INFO, and since when it has had it.
+        hello_sent: When a hello was last published to it.
+        kill_sent: Whether SCRIPT KILL was sent because it replied -BUSY.
     """
 
     role: Role
@@ -139,20 +137,20 @@ class Instance:
 
 @dataclass(slots=True, eq=False)
 class Replica(Instance):
-    """A replica of a master.
+    """A monitored replica.
 
     Attributes:
-        master: whose it is in our eyes.
-        master_link_down: milliseconds that its link to its master is down, as its INFO says.
-        priority: its `replica-priority`; 0 is never promoted.
-        announced: its `replica-announced`.
-        master_host, master_port: its master, as its INFO says.
-        master_link_up: whether that link is up, as its INFO says.
-        offset: how far it has read its master's stream.
-        conf_changed: when the master that it says it has changed last.
-        is_promoted: it was chosen to be the next master.
-        reconf, reconf_sent: how far it is on its way to a new master, and when it was sent there.
-        is_given_up: it did not go there in time, and counts as one that has arrived.
+        master: The master that it should replicate from.
+        master_link_down: The milliseconds that its master link has been down, from its INFO.
+        priority: Its `replica-priority`; 0 means that it is never promoted.
+        announced: Its `replica-announced`.
+        master_host, master_port: Its actual master, from its INFO.
+        master_link_up: Whether its master link is up, from its INFO.
+        offset: Its replication offset.
+        conf_changed: When its reported master last changed.
+        is_promoted: Whether it was selected as the next master.
+        reconf, reconf_sent: Its reconfiguration progress, and when SLAVEOF was sent.
+        reconf_timed_out: Whether its reconfiguration timed out, so that it counts as done.
     """
 
     master: Master = field(kw_only=True)
@@ -172,14 +170,14 @@ class Replica(Instance):
 
 @dataclass(slots=True, eq=False)
 class Peer(Instance):
-    """Another Sentinel that watches the same master.
+    """Another Sentinel that monitors the same master.
 
     Attributes:
-        master: which one.
-        hello_heard: when a hello of it came last.
-        master_down_heard: when it last answered whether it takes the master to be down.
-        master_down: what it answered.
-        leader, leader_epoch: who it voted for, and in which epoch.
+        master: The monitored master.
+        last_hello_time: When its last hello arrived.
+        master_down_reply_time: When it last replied to IS-MASTER-DOWN-BY-ADDR.
+        master_down: Whether it reported the master as down.
+        leader, leader_epoch: The Sentinel that it voted for, and the epoch of that vote.
     """
 
     master: Master = field(kw_only=True)
@@ -192,28 +190,28 @@ class Peer(Instance):
 
 @dataclass(slots=True, eq=False)
 class Master(Instance):
-    """A master that is watched.
+    """A monitored master.
 
     Attributes:
-        config_epoch: the epoch of the failover that made it master.
-        quorum: how many Sentinels have to take it to be down.
-        o_down, o_down_since: whether, and since when, that many do.
-        parallel_syncs: how many replicas are sent to a new master at the same time.
-        failover_timeout: milliseconds; what it bounds is told in `failover.py`.
-        auth_user, auth_pass: how to log in to it and its replicas; empty for no password.
-        renamed_commands: lower-case name to the name that its servers know it by.
-        spelled: lower-case name to how it was written, for the configuration file.
-        notification_script, client_reconfig_script: programs to run at events; empty for none.
-        reboot_down_after: `master-reboot-down-after-period`, milliseconds.
-        rebooted, rebooted_since: whether it was seen to have restarted and not yet answered.
-        leader, leader_epoch: who we voted for as its failover's leader, and in which epoch.
-        state, state_since: of its failover.
-        failover_epoch: the epoch of the failover that we have begun.
-        failover_start: when the last one began here, or when we voted for another's: we do not
-            try before `failover_timeout` twice after it.
-        delay_logged: for which `failover_start` the log has been told when the next try may be.
-        is_forced: SENTINEL FAILOVER asked for it.
-        promoted: the replica chosen.
+        config_epoch: The epoch of the failover that made it master.
+        quorum: The number of Sentinels that must consider it down for ODOWN.
+        o_down, o_down_since: Whether, and since when, it is objectively down.
+        parallel_syncs: The number of replicas to reconfigure at the same time.
+        failover_timeout: In milliseconds; `failover.py` explains what it limits.
+        auth_user, auth_pass: The credentials for it and its replicas; empty for none.
+        renamed_commands: Maps a lowercase command name to the name that its servers use.
+        original_spelling: Maps a lowercase command name to its spelling in the config file.
+        notification_script, client_reconfig_script: The event scripts; empty for none.
+        reboot_down_after: `master-reboot-down-after-period`, in milliseconds.
+        rebooted, rebooted_since: Whether, and since when, it has restarted without a PONG.
+        leader, leader_epoch: This Sentinel's vote for the failover leader, and its epoch.
+        state, state_since: The failover state, and when it was entered.
+        failover_epoch: The epoch of the failover that this Sentinel started.
+        failover_start: When this Sentinel last started a failover or voted for another; it makes no
+            new attempt for twice `failover_timeout` after that.
+        delay_logged: The `failover_start` for which the retry delay has been logged.
+        is_forced: Whether SENTINEL FAILOVER started the failover.
+        promoted: The replica selected for promotion.
     """
 
     config_epoch: int = 0
@@ -245,26 +243,26 @@ class Master(Instance):
 
     @property
     def in_failover(self) -> bool:
-        """Whether a failover is under way here."""
+        """Whether this Sentinel has a failover in progress for the master."""
         return self.state is not FailoverState.NONE
 
 
 @dataclass(slots=True)
 class SentinelState:
-    """A Sentinel as a whole (`struct sentinelState`).
+    """The global state of a Sentinel (`struct sentinelState`).
 
     Attributes:
-        my_id: 40 hexadecimal digits, kept in the configuration file.
-        current_epoch: the greatest epoch it has heard of.
-        masters: by name.
-        tilt, tilt_since: whether, and since when, it does not trust its own clock.
-        previous_time: when the timer ran last.
-        announce_ip, announce_port: what it tells others of its address; empty, 0 for what is.
-        deny_scripts_reconfig: SENTINEL SET may not change scripts.
-        auth_user, auth_pass: how to log in to other Sentinels.
-        resolve_hostnames, announce_hostnames: names of hosts in the place of addresses.
-        resolved: the IP address of a host's name, as it was last looked up.
-        crash_after_election, crash_after_promotion: what SENTINEL SIMULATE-FAILURE asked for.
+        my_id: Its ID, 40 hexadecimal digits, stored in the configuration file.
+        current_epoch: The highest epoch that it has seen.
+        masters: The monitored masters by name.
+        tilt, tilt_since: Whether, and since when, it is in TILT mode and distrusts its clock.
+        previous_time: When the timer last ran.
+        announce_ip, announce_port: The address to announce; empty and 0 for the actual one.
+        deny_scripts_reconfig: Whether SENTINEL SET is barred from changing scripts.
+        auth_user, auth_pass: The credentials for other Sentinels.
+        resolve_hostnames, announce_hostnames: Whether to accept, and to announce, hostnames.
+        resolved: The cached IP address of each hostname.
+        crash_after_election, crash_after_promotion: The SENTINEL SIMULATE-FAILURE flags.
     """
 
     my_id: str = ""
@@ -287,7 +285,7 @@ class SentinelState:
 
 
 def master_of(instance: Instance) -> Master:
-    """Whose an instance is; a master is its own."""
+    """Return the master that an instance belongs to; for a master, the instance itself."""
     if isinstance(instance, Replica | Peer):
         return instance.master
     assert isinstance(instance, Master)

@@ -1,8 +1,8 @@
-"""A whole Sentinel: a node of `redislab.server` with other commands, without data.
+"""A complete Sentinel: a node of `redislab.server` with Sentinel commands and no data.
 
-It has the clients, the ACLs, INFO and the log of a node; what it watches and decides is a `Watch`.
-Nothing follows it and it follows nobody; what it knows is kept in its configuration file. Follows
-the parts about `sentinel_mode` in `src/server.c` of Redis 7.0, and `sentinelIsRunning` and
+It has a node's clients, ACLs, INFO and log; its monitoring and failover logic is in a `Watch`. It
+takes no part in replication, and it stores its state in its configuration file. Follows the
+`sentinel_mode` parts of `src/server.c` of Redis 7.0, and `sentinelIsRunning` and
 `sentinelFlushConfig` in `src/sentinel.c`.
 """
 
@@ -25,15 +25,15 @@ if TYPE_CHECKING:
 
 
 class SentinelNode(Node):
-    """One Sentinel.
+    """A Sentinel server.
 
     Args:
-        config: as read from sentinel.conf; the file is rewritten as the state changes.
-        environment: its clocks, random source, log and disk.
+        config: The parsed sentinel.conf; the file is rewritten whenever the state changes.
+        environment: Its clocks, random source, log and disk.
 
     Attributes:
-        state: what it knows.
-        watch: what it does.
+        state: The monitoring state.
+        watch: The monitoring and failover logic.
     """
 
     title: ClassVar[str] = "Sentinel"
@@ -50,49 +50,49 @@ class SentinelNode(Node):
 
     @classmethod
     def handlers(cls) -> Mapping[bytes, Handler]:
-        """Those of a server that a Sentinel has as well, and its own."""
+        """Return the server command handlers that a Sentinel supports, plus its own."""
         from redislab.sentinel.commands import HANDLERS
 
         every = {**super().handlers(), **HANDLERS}
         return {name: handler for name, handler in every.items() if name in SENTINEL_COMMANDS}
 
-    # -- life ----------------------------------------------------------------------------------
+    # -- lifecycle -----------------------------------------------------------------------------
 
     async def start_up(self) -> None:
-        """Read the users; there are no data."""
+        """Load the ACL users; a Sentinel has no data to load."""
         self.acl.start_up()
 
     def begin(self) -> None:
-        """Watch from now on."""
+        """Start monitoring."""
         self.watch.start()
 
     def _end(self) -> None:
         self.watch.stop()
         super()._end()
 
-    # -- what the watch asks (`SentinelHost`) ----------------------------------------------------
+    # -- `SentinelHost` implementation -----------------------------------------------------------
 
     @property
     def port(self) -> int:
-        """The port that it listens on."""
+        """The listening port."""
         return self.config.port
 
     @property
     def password(self) -> str:
-        """Its `requirepass`."""
+        """The `requirepass` setting."""
         return self.config.requirepass
 
     @property
     def source_address(self) -> str:
-        """The address that its connections come from; empty for any."""
+        """The source address for outgoing connections; empty for any."""
         return self.config.bind_source_addr
 
     def announce(self, channel: bytes, message: bytes) -> None:
-        """Send a message to those who listen to a channel here."""
+        """Publish a message to this Sentinel's own subscribers."""
         self.pubsub.publish(channel, message)
 
     def flush_config(self) -> bool:
-        """Write the state into the configuration file; tell whether that went well."""
+        """Write the state to the configuration file, and return whether that succeeded."""
         disk, path = self.environment.disk, self.config.file
         try:
             old = disk.read(path) if disk.size(path) is not None else b""
@@ -109,9 +109,9 @@ class SentinelNode(Node):
     def run_script(
         self, arguments: Sequence[str], ended: Callable[[int, int, int], None]
     ) -> int | None:
-        """Run a program; `ended` is called at its end, with process id, exit code and signal."""
+        """Start a script; `ended` is called with its process ID, exit code and signal."""
         return self.programs.run(arguments, ended)
 
     def kill_script(self, process_id: int) -> None:
-        """Kill a program that was run."""
+        """Kill a running script."""
         self.programs.kill(process_id)

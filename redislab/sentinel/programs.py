@@ -1,8 +1,8 @@
-"""The programs that a Sentinel runs at events: started without waiting, looked after by a timer.
+"""Run a Sentinel's event scripts as child processes, and poll them for exit.
 
-A program that cannot be executed ends with exit code 2, as in the child process that Redis makes
-for it. Follows `sentinelRunPendingScripts` and `sentinelCollectTerminatedScripts` in
-`src/sentinel.c` of Redis 7.0.
+A script that cannot be executed ends with exit code 2, like the child process that Redis forks for
+it. Follows `sentinelRunPendingScripts` and `sentinelCollectTerminatedScripts` in `src/sentinel.c`
+of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -19,12 +19,12 @@ _LOOK_S = 0.1
 _CANNOT_EXECUTE = 2
 _NO_PROCESS = frozenset({errno.EAGAIN, errno.ENOMEM})
 
-# Called with process id, exit code and signal.
+# Called with the process ID, exit code and signal.
 Ended = Callable[[int, int, int], None]
 
 
 class Programs:
-    """The programs of one Sentinel that run."""
+    """The running child processes of one Sentinel."""
 
     def __init__(self, node: SentinelNode) -> None:
         self.node = node
@@ -34,10 +34,10 @@ class Programs:
         """Start a program.
 
         Returns:
-            Its process id, 0 if it cannot be executed; None if there are no programs here.
+            Its process ID; 0 if it cannot be executed; None if this host cannot run programs.
 
         Raises:
-            OSError: no process could be made.
+            OSError: The process could not be created.
         """
         node = self.node
         start = node.environment.start_program
@@ -57,13 +57,13 @@ class Programs:
         return program.pid
 
     def kill(self, process_id: int) -> None:
-        """Kill a program; it is still told of its end."""
+        """Kill a program; its exit callback is still called."""
         found = self._running.get(process_id)
         if found is not None:
             found[0].kill()
 
     def _look(self) -> None:
-        """Tell of those that have ended."""
+        """Call the callbacks of the programs that have exited."""
         for process_id, (program, ended) in list(self._running.items()):
             code = program.poll()
             if code is not None:

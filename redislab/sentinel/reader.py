@@ -1,8 +1,8 @@
-"""Replies: bytes from a server in, values out, with a limit on everything.
+"""An incremental RESP2 reply parser with limits on size and depth.
 
-Whom a Sentinel watches may send it anything. So nothing here is taken on trust: a reply that is
-longer, wider or deeper than any that was asked for ends the connection, as one that is no RESP
-does. hiredis is not used: it makes room for as many elements as a peer announces.
+A monitored instance may send anything, so its input is untrusted: a reply that is longer, wider or
+deeper than any expected one closes the connection, as invalid RESP does. hiredis is not used,
+because it allocates as many elements as a peer announces.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ from collections.abc import Iterator
 from typing import Final
 
 LINE_MAX: Final = 64 * 1024
-BULK_MAX: Final = 16 * 1024 * 1024  # of an INFO with very many replicas
+BULK_MAX: Final = 16 * 1024 * 1024  # enough for an INFO with very many replicas
 ELEMENTS_MAX: Final = 1024
 REPLY_MAX: Final = BULK_MAX + LINE_MAX
 DEPTH_MAX: Final = 4
@@ -20,7 +20,7 @@ _NUMBER = re.compile(rb"-?[0-9]{1,19}")
 
 
 class GarbageError(Exception):
-    """What came is no reply that anybody has asked for."""
+    """The input is not valid RESP, exceeds a limit, or was not requested."""
 
 
 class Status(bytes):
@@ -40,10 +40,10 @@ Reply = bytes | int | list["Reply"] | None
 
 
 class ReplyReader:
-    """Turns a server's bytes, cut anywhere, into replies.
+    """Parses a server's byte stream, split at any point, into replies.
 
-    A reply that comes in many pieces is looked at again only when what is known to be missing of it
-    may be there: whoever sends byte by byte costs no more than a few additions for each.
+    An incomplete reply is parsed again only once enough bytes have arrived, so input that arrives
+    byte by byte costs only a few additions per byte.
     """
 
     __slots__ = ("_needed", "_pieces", "_size")
@@ -53,10 +53,10 @@ class ReplyReader:
         self._size = self._needed = 0
 
     def feed(self, data: bytes) -> Iterator[Reply]:
-        """The replies that are complete with this chunk.
+        """Yield the replies that this chunk completes.
 
         Raises:
-            GarbageError: it is no RESP, or more than a Sentinel has asked for.
+            InvalidReplyError: The input is not valid RESP or exceeds a limit.
         """
         self._pieces.append(data)
         self._size += len(data)
@@ -78,10 +78,10 @@ class ReplyReader:
 
 
 class _IncompleteError(Exception):
-    """A reply is not all there.
+    """A reply is incomplete.
 
     Attributes:
-        end: up to where the bytes have to be there at least before it is looked at again.
+        end: The minimum buffer length at which parsing is worth retrying.
     """
 
     def __init__(self, end: int) -> None:
@@ -90,7 +90,7 @@ class _IncompleteError(Exception):
 
 
 def _parse(buffer: bytes, position: int, depth: int) -> tuple[Reply, int]:
-    """The reply at a position and where the next begins; raises _IncompleteError."""
+    """Return the reply at a position and the next position; raises _IncompleteError."""
     end = buffer.find(b"\r\n", position, position + LINE_MAX)
     if end < 0:
         is_begun = position < len(buffer)

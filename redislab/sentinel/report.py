@@ -1,4 +1,4 @@
-"""What a Sentinel tells of itself and of whom it watches: INFO, and SENTINEL MASTER and its kin.
+"""A Sentinel's reports: INFO, and SENTINEL MASTER, MASTERS, REPLICAS and SENTINELS.
 
 Follows `sentinelInfoCommand` and `addReplySentinelRedisInstance` in `src/sentinel.c` of Redis 7.0,
 field for field.
@@ -62,7 +62,7 @@ def _line(state: SentinelState, master: Master) -> str:
     )
 
 
-# In the order of the report.
+# In output order.
 INFO_SECTIONS: Sections = {
     **{name: SECTIONS[name] for name in ("server", "clients", "stats", "cpu")},
     "sentinel": ("Sentinel", _sentinel),
@@ -73,7 +73,7 @@ INFO_SECTIONS: Sections = {
 
 
 def instances(state: SentinelState, found: Iterable[Instance], now: int, resp: int) -> bytes:
-    """Instances described; replicas that do not want to be announced are left out."""
+    """Encode a list of instances, omitting replicas with `replica-announced no`."""
     return array(
         [
             instance(state, each, now, resp)
@@ -84,13 +84,13 @@ def instances(state: SentinelState, found: Iterable[Instance], now: int, resp: i
 
 
 def instance(state: SentinelState, found: Instance, now: int, resp: int) -> bytes:
-    """One instance described.
+    """Encode one instance as a map reply.
 
     Args:
-        state: of the Sentinel.
-        found: the instance.
-        now: the time, in milliseconds since the epoch.
-        resp: the protocol of the reply, 2 or 3.
+        state: The Sentinel's state.
+        found: The instance.
+        now: The Unix time in milliseconds.
+        resp: The protocol version of the reply, 2 or 3.
     """
     return map_([bulk(part) for field in _fields(state, found, now) for part in _pair(field)], resp)
 
@@ -134,7 +134,7 @@ def _fields(state: SentinelState, found: Instance, now: int) -> Iterator[tuple[s
 
 
 def _flags(found: Instance) -> Iterator[str]:
-    """In the order of Redis."""
+    """Yield an instance's flags in the same order as Redis."""
     master = found if isinstance(found, Master) else None
     replica = found if isinstance(found, Replica) else None
     if found.s_down:

@@ -1,8 +1,9 @@
-"""Programs that are run at events: to notify somebody, or to reconfigure clients.
+"""The queue of notification and client reconfiguration scripts.
 
-A queue of at most 256, of which 16 run at a time. One that ends with exit code 1, or by a signal,
-is run again after half a minute, a minute, two, and so on, ten times at most; one that runs for a
-minute is killed. Follows the part "script execution" of `src/sentinel.c` of Redis 7.0.
+It holds at most 256 scripts, of which 16 run at a time. A script that exits with code 1 or by a
+signal is retried after 30 seconds, then with doubling delays, up to ten attempts. A script that
+runs for a minute is killed. Follows the "script execution" section of `src/sentinel.c` of Redis
+7.0.
 """
 
 from __future__ import annotations
@@ -20,22 +21,22 @@ if TYPE_CHECKING:
 QUEUE_MAX = 256
 RUNNING_MAX = 16
 TRIES_MAX = 10
-_TRY_AGAIN = 1  # exit code
-# What the event says in the place of a signal where no process could be made.
+_TRY_AGAIN = 1
+# Reported in the event instead of a signal number when the process could not be created.
 _NO_PROCESS = 99
 
 
 @dataclass(slots=True, eq=False)
 class Job:
-    """A program that is to be run.
+    """A queued or running script.
 
     Attributes:
-        arguments: its path, and what it is given.
-        is_running: whether it runs now.
-        process_id: of it; 0 if it does not run.
-        since: when it was started last, or from when on it may be started again; 0 is at once.
-        tries: how often it was started.
-        is_killed: it has run for too long; its end is still to be seen.
+        arguments: Its path and arguments.
+        is_running: Whether it is running.
+        process_id: Its process ID; 0 if it is not running.
+        since: Its last start time, or the earliest time for a retry; 0 for immediately.
+        tries: The number of times that it has been started.
+        is_killed: Whether it was killed for running too long and its exit is still pending.
     """
 
     arguments: tuple[str, ...]
@@ -47,10 +48,10 @@ class Job:
 
 
 class Scripts:
-    """The programs of one Sentinel.
+    """The script queue of one Sentinel.
 
     Attributes:
-        queue: those that wait and those that run, the oldest first.
+        queue: The waiting and running scripts, oldest first.
     """
 
     def __init__(self, watch: Watch) -> None:
@@ -59,7 +60,7 @@ class Scripts:
         self.running = 0
 
     def schedule(self, *arguments: str) -> None:
-        """Run a program soon; if there are too many, the oldest that waits is dropped."""
+        """Queue a script; if the queue is full, drop the oldest waiting one."""
         self.queue.append(Job(arguments))
         if len(self.queue) > QUEUE_MAX:
             self.queue.remove(next(job for job in self.queue if not job.is_running))
@@ -67,10 +68,10 @@ class Scripts:
     def reconfigure_clients(
         self, master: Master, role: str, before: Address, after: Address
     ) -> None:
-        """Run the `client-reconfig-script` of a master that is another one from now on.
+        """Queue the `client-reconfig-script` of a master whose address has changed.
 
-        It is given `<master-name> <role> <state> <from-ip> <from-port> <to-ip> <to-port>`, where
-        the role is "leader" or "observer" and the state is always "start".
+        Its arguments are `<master-name> <role> <state> <from-ip> <from-port> <to-ip> <to-port>`,
+        where the role is "leader" or "observer" and the state is always "start".
         """
         if master.client_reconfig_script:
             state = self.watch.state
@@ -86,7 +87,7 @@ class Scripts:
             )
 
     def run(self, now: int) -> None:
-        """Start what may be started, and kill what runs for too long."""
+        """Start the scripts that are due, and kill those that have run for too long."""
         for job in list(self.queue):
             if self.running >= RUNNING_MAX:
                 break

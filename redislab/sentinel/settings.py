@@ -1,7 +1,7 @@
-"""SENTINEL SET, CONFIG and DEBUG: what of a Sentinel can be changed while it runs.
+"""SENTINEL SET, CONFIG and DEBUG: the settings that can be changed at runtime.
 
 Follows `sentinelSetCommand`, `sentinelConfigSetCommand` and `sentinelSetDebugConfigParameters` in
-`src/sentinel.c` of Redis 7.0. As there, what stands before a wrong word has been changed already.
+`src/sentinel.c` of Redis 7.0. As in Redis, the options before an invalid one stay applied.
 """
 
 from __future__ import annotations
@@ -42,14 +42,14 @@ _CONFIG_FORMS = "ERR Only SENTINEL CONFIG GET <option> / SET <option> <value> ar
 
 
 class BadValueError(Exception):
-    """A value is none; the argument is the word at fault."""
+    """An option's value is invalid; the argument is that value."""
 
 
 def find_master(c: Client, name: bytes) -> Master:
-    """The master of a name.
+    """Return the monitored master with this name.
 
     Raises:
-        CommandError: there is none.
+        CommandError: There is no such master.
     """
     found = cast("SentinelNode", c.node).state.masters.get(to_text(name))
     if found is None:
@@ -58,16 +58,16 @@ def find_master(c: Client, name: bytes) -> Master:
 
 
 def flush_and_reply(node: SentinelNode) -> bytes:
-    """Write the configuration file, and answer OK.
+    """Write the configuration file and return OK.
 
     Raises:
-        CommandError: that did not go well.
+        CommandError: The write failed.
     """
     return saved(node.flush_config())
 
 
 def saved(went_well: bool) -> bytes:
-    """What is answered once the configuration file was written; raises CommandError if not."""
+    """Return OK if the configuration file was saved; raise CommandError if not."""
     if not went_well:
         raise CommandError("ERR Failed to save config file. Check server logs.")
     return OK
@@ -86,16 +86,16 @@ def set_(c: Client, args: list[bytes]) -> Reply:
             rest = _set_one(node, master, rest)
     except CommandError:
         if len(rest) < len(args) - 3:
-            node.flush_config()  # something has been changed
+            node.flush_config()  # earlier options were applied
         raise
     return flush_and_reply(node)
 
 
 def _set_one(node: SentinelNode, master: Master, words: list[bytes]) -> list[bytes]:
-    """Change the first of some options, and return the words after it.
+    """Apply the first option, and return the remaining arguments.
 
     Raises:
-        CommandError: it cannot be changed so.
+        CommandError: The option or its value is invalid.
     """
     option = to_text(words[0])
     known = _OPTIONS.get(option.lower())
@@ -173,7 +173,7 @@ def _set_auth_user(node: SentinelNode, master: Master, values: list[bytes]) -> N
 
 
 def _hang_up(node: SentinelNode, master: Master) -> None:
-    """Call a master and its replicas again, with what was changed."""
+    """Close the connections to a master and its replicas, to reconnect with new credentials."""
     for each in (master, *master.replicas.values()):
         node.watch.links.close_commands(each.link)
         node.watch.links.close_pubsub(each.link)
@@ -190,7 +190,7 @@ def _set_rename_command(node: SentinelNode, master: Master, values: list[bytes])
 
 
 _Change = Callable[["SentinelNode", Master, list[bytes]], None]
-# What makes a change, and how many values it takes.
+# Each option's setter and its number of values.
 _OPTIONS: dict[str, tuple[_Change, int]] = {
     "down-after-milliseconds": (_set_down_after, 1),
     "failover-timeout": (_set_failover_timeout, 1),
@@ -229,7 +229,7 @@ def config(c: Client, args: list[bytes]) -> Reply:
 
 
 def _settings(state: SentinelState) -> dict[str, str]:
-    """All settings as CONFIG GET shows them."""
+    """Return all global settings, formatted for SENTINEL CONFIG GET."""
     return {
         "resolve-hostnames": ("no", "yes")[state.resolve_hostnames],
         "announce-hostnames": ("no", "yes")[state.announce_hostnames],

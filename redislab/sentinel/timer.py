@@ -1,11 +1,10 @@
-"""What a Sentinel does again and again, ten to twenty times a second.
+"""The Sentinel timer, which runs 10 to 20 times per second.
 
-For every master, and then for its replicas and the other Sentinels: connect, send what is due, see
-who is down; for a master also the next step of its failover. How long it is to the next time is
-drawn anew each time, so that Sentinels that were started together do not stand for election
-together. A Sentinel whose timer was late, or whose clock has jumped, does not trust what it sees:
-it is in TILT, in which it watches and does not act, for half a minute. Follows `sentinelTimer` and
-what it calls, in `src/sentinel.c` of Redis 7.0.
+For each master, and then for its replicas and Sentinels, it reconnects, sends the periodic commands
+and checks for SDOWN; for a master it also advances the failover. The interval is randomized, so
+that Sentinels that were started together do not start elections together. If the timer runs late or
+the clock jumps, the Sentinel enters TILT mode for 30 seconds, in which it monitors but takes no
+action. Follows `sentinelTimer` and its callees in `src/sentinel.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -22,12 +21,12 @@ if TYPE_CHECKING:
     from redislab.sentinel.watch import Watch
 
 HZ = 10
-# The period of INFO to replicas whose master is in trouble, in milliseconds.
+# The INFO period, in milliseconds, for replicas whose master is down or failing over.
 _INFO_PERIOD_IN_TROUBLE = 1000
 
 
 def run(watch: Watch) -> float:
-    """Do all of it; returns seconds to the next time."""
+    """Run one timer iteration, and return the seconds until the next."""
     state, now = watch.state, watch.host.now_ms()
     _check_tilt(watch, now)
     switching = None
@@ -53,7 +52,7 @@ def run(watch: Watch) -> float:
 
 
 def _check_tilt(watch: Watch, now: int) -> None:
-    """Do not trust a clock that jumps, nor oneself after a long sleep."""
+    """Enter TILT mode if the clock has jumped or the timer has run too late."""
     state = watch.state
     if not 0 <= now - state.previous_time <= state.timing.tilt_trigger:
         state.tilt, state.tilt_since = True, now
@@ -62,7 +61,7 @@ def _check_tilt(watch: Watch, now: int) -> None:
 
 
 def _handle(watch: Watch, instance: Instance, now: int) -> None:
-    """What is done for every instance."""
+    """Reconnect an instance, send its periodic commands and, unless in TILT, check for SDOWN."""
     if instance.link.is_disconnected:
         watch.links.reconnect(instance, now)
     _send_periodically(watch, instance, now)
@@ -94,5 +93,5 @@ def _send_periodically(watch: Watch, instance: Instance, now: int) -> None:
 
 
 def _is_in_trouble(replica: Replica) -> bool:
-    """Whether a replica has to be watched closely: its master may change, or has gone."""
+    """Return whether a replica's master is ODOWN, failing over, or unreachable for it."""
     return replica.master.o_down or replica.master.in_failover or replica.master_link_down != 0

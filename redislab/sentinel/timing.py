@@ -1,8 +1,7 @@
-"""The constants of a Sentinel's timing, in milliseconds unless their names say otherwise.
+"""Sentinel timing constants, in milliseconds unless their names say otherwise.
 
-They are those at the top of `src/sentinel.c` of Redis 7.0. `SENTINEL DEBUG` changes them at run
-time, so they are fields of one object that a Sentinel owns, and nobody reads them from the
-module.
+They are those at the top of `src/sentinel.c` of Redis 7.0. `SENTINEL DEBUG` changes them at
+runtime, so they are fields of a per-Sentinel object rather than module constants.
 """
 
 from __future__ import annotations
@@ -13,16 +12,16 @@ DEFAULT_DOWN_AFTER = 30_000
 DEFAULT_FAILOVER_TIMEOUT = 180_000
 DEFAULT_PARALLEL_SYNCS = 1
 DEFAULT_REPLICA_PRIORITY = 100
-# Questions to one instance that may wait for an answer; more are not sent.
+# The most commands that may await a reply from one instance; no more periodic ones are sent.
 PENDING_COMMANDS_MAX = 100
-# The wider the better: it keeps Sentinels from standing for election at the same moment.
+# The maximum random delay that keeps Sentinels from starting elections at the same moment.
 DESYNC_MAX = 1_000
 HELLO_CHANNEL = b"__sentinel__:hello"
 
 
 @dataclass(slots=True)
 class Timing:
-    """The timing of one Sentinel, by the names that `SENTINEL DEBUG` knows, with underscores."""
+    """The timing of one Sentinel; the fields are the `SENTINEL DEBUG` names with underscores."""
 
     info_period: int = 10_000
     ping_period: int = 1_000

@@ -1,9 +1,9 @@
-"""Who leads a failover: a vote by epochs, as in Raft.
+"""Failover leader election, with one vote per epoch as in Raft.
 
-Whoever wants to lead asks the others for an epoch that nobody has used. A Sentinel votes once in an
-epoch, for whoever asks first. It leads who has the votes of most Sentinels ever seen, and of as
-many as the quorum. A candidate counts its own vote last, and gives it to whoever has most by then.
-Follows `sentinelVoteLeader` and `sentinelGetLeader` in `src/sentinel.c` of Redis 7.0.
+A candidate requests votes for a new epoch. Each Sentinel votes once per epoch, for the first
+candidate that asks. The leader needs a majority of all Sentinels ever seen, and at least the
+quorum. A candidate casts its own vote last, for the Sentinel with the most votes so far. Follows
+`sentinelVoteLeader` and `sentinelGetLeader` in `src/sentinel.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -19,19 +19,19 @@ from redislab.sentinel.timing import DESYNC_MAX
 if TYPE_CHECKING:
     from redislab.sentinel.watch import Watch
 
-# What another Sentinel can read as an epoch, and count on from.
+# The highest epoch that another Sentinel can still parse and increment.
 EPOCH_MAX = 2**63 - 2
 NOBODY = "*"
 _CANDIDATE = re.compile(r"[!-~]{1,40}")
 
 
 class Answer(NamedTuple):
-    """The answer to SENTINEL IS-MASTER-DOWN-BY-ADDR.
+    """The reply to SENTINEL IS-MASTER-DOWN-BY-ADDR.
 
     Attributes:
-        is_down: whether we take the master to be down.
-        leader: who has our vote, "*" if that was not asked for.
-        epoch: in which epoch.
+        is_down: Whether this Sentinel considers the master down.
+        leader: The Sentinel that has its vote, or "*" if no vote was requested.
+        epoch: The epoch of that vote.
     """
 
     is_down: bool
@@ -40,12 +40,12 @@ class Answer(NamedTuple):
 
 
 def may_vote(master: Master, current_epoch: int, asked_epoch: int) -> bool:
-    """Whether a vote in an epoch is still to be had; greater epochs are never gone back from."""
+    """Return whether this Sentinel can still vote in an epoch: unused, and not an older one."""
     return master.leader_epoch < asked_epoch and current_epoch <= asked_epoch
 
 
 def count(master: Master, current_epoch: int) -> dict[str, int]:
-    """The votes of the other Sentinels in the present epoch."""
+    """Count the other Sentinels' votes in the current epoch, by candidate."""
     counted: dict[str, int] = {}
     for peer in master.peers.values():
         if peer.leader and peer.leader_epoch == current_epoch:
@@ -54,12 +54,12 @@ def count(master: Master, current_epoch: int) -> dict[str, int]:
 
 
 def favorite(counted: dict[str, int]) -> str:
-    """Who has most votes, of those with equally many the one counted first; empty for nobody."""
+    """Return the candidate with the most votes, the first one on a tie; empty if none."""
     return max(counted, key=counted.__getitem__, default="")
 
 
 def winner(counted: dict[str, int], voters: int, quorum: int) -> str:
-    """Who has won with these votes; empty for nobody."""
+    """Return the candidate that has both a majority and the quorum; empty if none."""
     first = favorite(counted)
     if not first or counted[first] < max(voters // 2 + 1, quorum):
         return ""
@@ -67,15 +67,15 @@ def winner(counted: dict[str, int], voters: int, quorum: int) -> str:
 
 
 def makes_sense(candidate: str, epoch: int) -> bool:
-    """Whether a candidate and an epoch can be such."""
+    """Return whether a candidate ID and an epoch are well formed."""
     return 0 <= epoch <= EPOCH_MAX and _CANDIDATE.fullmatch(candidate) is not None
 
 
 def vote(watch: Watch, master: Master, epoch: int, candidate: str) -> tuple[str, int]:
-    """Give our vote in an epoch to a candidate, if it was not given yet.
+    """Vote for a candidate in an epoch, unless this Sentinel has already voted in it.
 
     Returns:
-        Who has our vote (empty for nobody), and in which epoch.
+        The Sentinel that has the vote (empty if none), and the epoch of that vote.
     """
     state = watch.state
     if epoch > state.current_epoch:
@@ -87,21 +87,21 @@ def vote(watch: Watch, master: Master, epoch: int, candidate: str) -> tuple[str,
             watch, events.WARNING, "+vote-for-leader", f"{candidate} {master.leader_epoch}", master
         )
         if candidate.lower() != state.my_id.lower():
-            # Leave the other one the time to do it.
+            # Delay our own attempt, to give the other Sentinel time for its failover.
             desync = watch.host.random.randrange(DESYNC_MAX)
             master.failover_start = watch.host.now_ms() + desync
     return master.leader, master.leader_epoch
 
 
 def raise_epoch(watch: Watch, master: Master, epoch: int) -> None:
-    """A greater epoch was heard of."""
+    """Adopt and persist a higher current epoch, and emit `+new-epoch`."""
     watch.state.current_epoch = epoch
     watch.host.flush_config()
     events.tell(watch, events.WARNING, "+new-epoch", str(epoch), master)
 
 
 def find_leader(watch: Watch, master: Master, epoch: int) -> str:
-    """Who has been elected in an epoch, empty for nobody yet; casts our own vote."""
+    """Cast this Sentinel's vote, and return the epoch's elected leader; empty if none yet."""
     counted = count(master, watch.state.current_epoch)
     chosen, chosen_epoch = vote(watch, master, epoch, favorite(counted) or watch.state.my_id)
     if chosen and chosen_epoch == epoch:
@@ -110,13 +110,13 @@ def find_leader(watch: Watch, master: Master, epoch: int) -> str:
 
 
 def answer_is_master_down(watch: Watch, address: Address, epoch: int, candidate: str) -> Answer:
-    """What another Sentinel is told that asks for a master at an address.
+    """Answer another Sentinel's IS-MASTER-DOWN-BY-ADDR, voting if it requests a vote.
 
     Args:
-        watch: who is asked.
-        address: of the master.
-        epoch: in which it asks for our vote.
-        candidate: for whom; "*" asks for no vote.
+        watch: This Sentinel.
+        address: The master's address.
+        epoch: The epoch for which the vote is requested.
+        candidate: The candidate's ID, or "*" if no vote is requested.
     """
     master = find_master(watch.state, address)
     if master is None:

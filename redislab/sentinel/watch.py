@@ -1,7 +1,7 @@
-"""A Sentinel at work: its state, its surroundings, and what carries its words.
+"""The Sentinel runtime, which ties together its state, host, links, scripts and timer.
 
-`Watch` ties together what the other files are about, and its methods are what a node calls. What
-comes in from others and what the timer does is in functions that are given a `Watch`.
+The node calls the methods of `Watch`. The input handlers and the timer are functions in other
+modules that take a `Watch`.
 """
 
 from __future__ import annotations
@@ -21,23 +21,23 @@ from redislab.server.reading import call_later
 
 _FIRST_RUN_SECONDS = 0.001
 _CRASH_EXIT_CODE = 99
-# How many complaints are remembered, so that they are not logged again and again.
+# The number of recent warnings to remember for rate limiting.
 _COMPLAINTS_MAX = 100
 _COMPLAINT_PERIOD_MS = 60_000
 
 
 class Watch:
-    """A Sentinel at work.
+    """The runtime of one Sentinel: its state, connections, scripts and timer.
 
     Args:
-        host: its surroundings.
-        state: what it knows, as its configuration file has it.
+        host: The server that it runs in.
+        state: The initial state, from the configuration file.
 
     Attributes:
-        links: its connections.
-        scripts: the programs that it runs.
-        own_prefixes: how its own hellos begin: with its address, as it was told to others.
-        is_running: it was started and has not ended.
+        links: Its connections.
+        scripts: Its script queue.
+        own_prefixes: The `ip,port,` prefixes of its own hellos, for recognizing their echoes.
+        is_running: Whether it has been started and not stopped.
     """
 
     def __init__(self, host: SentinelHost, state: SentinelState) -> None:
@@ -52,7 +52,7 @@ class Watch:
         self._lookups: dict[asyncio.Task[None], None] = {}
 
     def start(self) -> None:
-        """Give it an id if it has none, tell whom it watches, and begin."""
+        """Generate an ID if there is none, emit `+monitor` for each master, and start the timer."""
         state = self.state
         self.is_running = True
         if not state.my_id:
@@ -69,7 +69,7 @@ class Watch:
         self._timer = call_later(self.host.loop, _FIRST_RUN_SECONDS, self._run)
 
     def stop(self) -> None:
-        """Drop every connection and every timer at once."""
+        """Close all connections and cancel all timers immediately."""
         self.is_running = False
         if self._timer is not None:
             self._timer.cancel()
@@ -87,7 +87,10 @@ class Watch:
         self._timer = call_later(self.host.loop, seconds, self._run)
 
     def knows(self, hosts: tuple[str, ...], go_on: Callable[[], None]) -> bool:
-        """Whether hosts were looked up; if not they are, and then it is gone on, found or not."""
+        """Return True if all hosts are resolved; otherwise look them up and then call `callback`.
+
+        The callback runs whether or not the lookup succeeds.
+        """
         unknown = [host for host in hosts if not is_known(self.state, host)]
         if unknown:
             work = self._look_up(unknown, go_on)
@@ -107,26 +110,26 @@ class Watch:
     # -- SENTINEL SIMULATE-FAILURE ---------------------------------------------------------------
 
     def crashes_after(self, point: Literal["election", "promotion"]) -> bool:
-        """Whether it was told to crash there."""
+        """Return whether SENTINEL SIMULATE-FAILURE requested a crash at this point."""
         if point == "election":
             return self.state.crash_after_election
         return self.state.crash_after_promotion
 
     def crash(self) -> NoReturn:
-        """End here and now.
+        """Simulate a crash: stop and exit immediately.
 
         Raises:
-            CrashError: always, so that nothing else is done.
+            CrashError: Always, so that no further work is done.
         """
         self.host.log.warning("Sentinel CRASH because of SENTINEL simulate-failure")
         self.stop()
         self.host.die(_CRASH_EXIT_CODE)
         raise CrashError
 
-    # -- what makes no sense ---------------------------------------------------------------------
+    # -- warnings --------------------------------------------------------------------------------
 
     def complain(self, words: str) -> None:
-        """Log what makes no sense, the same words once a minute at most."""
+        """Log a warning, but the same message at most once per minute."""
         now, said = self.host.now_ms(), self._complaints
         if not 0 <= now - said.get(words, -_COMPLAINT_PERIOD_MS) < _COMPLAINT_PERIOD_MS:
             self.host.log.warning(words)

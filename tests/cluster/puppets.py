@@ -1,7 +1,8 @@
-"""One node, real or ours, among members that a test plays itself.
+"""One cluster node, real or redislab, with fake peers that the test controls.
 
-The node starts with a `nodes.conf` that names two other masters, `b` and `c`. Each is a socket of
-the test, and says only what the test lets it say. Nobody times out, so the cluster stays as it is.
+The node starts with a `nodes.conf` that lists two other masters, `b` and `c`. Each is a socket
+owned by the test and sends only what the test sends. The node timeout is long enough that the
+cluster stays as it is.
 """
 
 from __future__ import annotations
@@ -26,18 +27,18 @@ EPOCHS = {A: 1, B: 2, C: 3}
 
 
 def share(name: str) -> int:
-    """The slots of a member at the start."""
+    """Return the bitmap of a member's initial slots."""
     first, last = SHARES[name]
     return (1 << last + 1) - (1 << first)
 
 
 def ask(wire: Wire, line: str) -> str:
-    """Send a call as it is typed; the reply on one line."""
+    """Send a command line and return the reply, formatted on one line."""
     return show(wire.call(*split_words(line.encode())))
 
 
 def messages(connection: socket.socket) -> Iterator[Message]:
-    """What comes on a connection of the bus."""
+    """Yield the messages that arrive on a bus connection."""
     connection.settimeout(WAIT_S * PATIENCE)
     reader = BusReader()
     while data := connection.recv(65536):
@@ -45,7 +46,7 @@ def messages(connection: socket.socket) -> Iterator[Message]:
 
 
 class Puppet:
-    """A member that a test plays. Its two ports are one, at which nobody answers by itself."""
+    """A fake cluster member: one socket for both ports, which never answers on its own."""
 
     def __init__(self, name: str, stack: ExitStack) -> None:
         self.name = name
@@ -55,7 +56,7 @@ class Puppet:
         self.port = self.socket.getsockname()[1]
 
     def header(self, **changes: object) -> Header:
-        """What it says of itself."""
+        """Return the header for this peer's messages, with optional overrides."""
         ports = {"port": self.port, "bus_port": self.port}
         facts = {"slots": share(self.name), "config_epoch": EPOCHS[self.name], **ports, **changes}
         return Header(self.name, Flag.MASTER, current_epoch=3, is_ok=True)._replace(**facts)
@@ -63,7 +64,7 @@ class Puppet:
 
 @dataclass
 class Play:
-    """The node, which is `a`, and the others."""
+    """The node under test, `a`, and its fake peers."""
 
     address: Address
     bus_port: int
@@ -71,30 +72,30 @@ class Play:
     c: Puppet
 
     def tell(self, line: str) -> str:
-        """One call on a connection of its own."""
+        """Send one command over a new connection."""
         with Wire(self.address) as wire:
             return ask(wire, line)
 
     def ping(self, header: Header, *before: Message) -> Message:
-        """Let a puppet say something and ping; the pong, by which all of it was heard."""
+        """Send messages and a PING as a peer; the returned PONG proves they were processed."""
         with socket.create_connection((HOST, self.bus_port)) as connection:
             connection.sendall(b"".join(map(encode, (*before, Message(Kind.PING, header)))))
             return next(each for each in messages(connection) if each.kind == Kind.PONG)
 
     def until_it_serves(self) -> None:
-        """A master begins two seconds after its start."""
+        """Wait for `cluster_state:ok`, which a master reaches two seconds after startup."""
         until(lambda: "cluster_state:ok" in self.tell("CLUSTER INFO"))
 
 
 @contextmanager
 def play(server, folder: Path, *options: str, others: tuple[Puppet, ...] = ()) -> Iterator[Play]:
-    """Start a node among puppets.
+    """Start a node with two fake peers.
 
     Args:
         server: `real_server` or `our_server`.
-        folder: for its files.
-        options: more of them.
-        others: the puppets of another play, so that both nodes name the same ports.
+        folder: The node's data directory.
+        options: Additional command-line options.
+        others: Existing fake peers to reuse, so that two nodes report the same ports.
     """
     with ExitStack() as stack:
         b, c = others or (Puppet(B, stack), Puppet(C, stack))

@@ -1,4 +1,4 @@
-"""Members of a cluster as programs, real ones and ours, put together by the real `redis-cli`."""
+"""Cluster nodes as processes, real Redis or redislab, joined by the real `redis-cli`."""
 
 from __future__ import annotations
 
@@ -25,11 +25,11 @@ WAIT_S = 60.0
 
 
 class Members:
-    """Some nodes, which know nothing of each other at first.
+    """A set of node processes that have not yet been joined into a cluster.
 
     Args:
-        addresses: where they listen.
-        tls: the words with which redis-cli speaks to them over TLS.
+        addresses: The nodes' addresses.
+        tls: The redis-cli options for TLS.
     """
 
     def __init__(self, addresses: Sequence[Address], tls: tuple[str, ...] = ()) -> None:
@@ -37,7 +37,7 @@ class Members:
         self._tls = tls
 
     def place(self, which: int) -> str:
-        """The address of a node, as redis-cli takes it."""
+        """Return a node's address as `host:port`."""
         return f"{HOST}:{self.addresses[which].port}"
 
     def cli(self, *words: object, fails: bool = False) -> str:
@@ -58,24 +58,24 @@ class Members:
         return self.cli("-p", self.addresses[which].port, *words)
 
     def until(self, condition: Callable[[], object]) -> None:
-        """Wait until something holds."""
+        """Wait until a condition is true."""
         ends = time.monotonic() + WAIT_S * PATIENCE
         while not condition():
             assert time.monotonic() < ends, "it does not come to be so"
             time.sleep(0.2)
 
     def found(self, *, replicas: int = 0) -> None:
-        """Put them together: the masters come first."""
+        """Join the nodes with `redis-cli --cluster create`; the first ones become masters."""
         places = [self.place(n) for n in range(len(self.addresses))]
         self.cli("--cluster", "create", *places, "--cluster-replicas", replicas, "--cluster-yes")
         self.settle()
 
     def id_of(self, which: int) -> str:
-        """The name of a node in the cluster."""
+        """Return a node's ID."""
         return self.tell(which, "cluster", "myid")
 
     def first_slot(self, which: int) -> int:
-        """The first slot that a node serves."""
+        """Return the lowest slot that a node serves."""
         lines = self.tell(which, "cluster", "nodes").splitlines()
         (own,) = (line.split() for line in lines if "myself" in line)
         return int(own[8].partition("-")[0])
@@ -88,12 +88,12 @@ class Members:
         self.settle()
 
     def link(self, which: int) -> str:
-        """The line of INFO on whether a replica follows its master."""
+        """Return a node's `master_link_status` line from INFO, or an empty string."""
         lines = self.tell(which, "info", "replication").splitlines()
         return next((line for line in lines if line.startswith("master_link_status")), "")
 
     def settle(self) -> None:
-        """Wait until all that run serve, and agree about the slots."""
+        """Wait until all running nodes report `cluster_state:ok` and agree on the slots."""
         alive = [n for n, each in enumerate(self.addresses) if each.process.poll() is None]
         serve = ("cluster", "info")
         self.until(lambda: all("cluster_state:ok" in self.tell(n, *serve) for n in alive))
@@ -109,7 +109,7 @@ class Members:
         return done.returncode == 0
 
     def kill(self, which: int) -> None:
-        """End a node at once."""
+        """Kill a node's process."""
         self.addresses[which].process.kill()
         self.addresses[which].process.wait()
 
@@ -118,12 +118,12 @@ class Members:
 def members(
     programs: Sequence[tuple[str, ...]], *options: str, certificates: Path | None = None
 ) -> Iterator[Members]:
-    """Start members of a cluster.
+    """Start cluster-enabled node processes.
 
     Args:
-        programs: what runs each of them.
-        options: for all of them.
-        certificates: the folder of `certify`, for a cluster that speaks TLS alone.
+        programs: The command for each node.
+        options: Options for all nodes.
+        certificates: The directory from `make_certificates`, for a TLS-only cluster.
     """
     if shutil.which("redis-cli") is None or shutil.which("redis-server") is None:
         pytest.skip("redis-server and redis-cli are not installed")
@@ -147,12 +147,12 @@ def members(
 
 
 def key_of(slot: int) -> str:
-    """A key that lies in a slot."""
+    """Return a key that hashes to a slot."""
     return next(key for n in count() if key_slot((key := f"key:{n}").encode()) == slot)
 
 
 def certify(folder: Path) -> Path:
-    """Make an authority and a certificate that it has signed: `ca.crt`, `node.crt`, `node.key`."""
+    """Create a CA and a certificate signed by it: `ca.crt`, `node.crt` and `node.key`."""
     if shutil.which("openssl") is None:
         pytest.skip("openssl is not installed")
     key = ("-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:prime256v1", "-nodes", "-days", "2")

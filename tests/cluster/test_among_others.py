@@ -1,8 +1,8 @@
-"""Clients of a node that has a third of the slots, ours and a real one, call by call.
+"""Redirects on a node with a third of the slots, compared with real Redis command by command.
 
-The key `b` lies in slot 3300 of the node itself, `c` in 7365 of the puppet `b`, and `a` in 15495.
-A line of a scene is a call. `2 ` before it takes a second connection. `> ` sends it without waiting
-for the reply, `<` reads that, and `? ` waits until INFO says something.
+Key `b` is in the node's own slot 3300, `c` in slot 7365 of fake peer `b`, and `a` in slot 15495.
+Each line of a scenario is a command. The prefix `2 ` uses a second connection, `> ` sends without
+waiting for the reply, `<` reads that reply, and `? ` waits until INFO contains the text.
 """
 
 import re
@@ -210,7 +210,7 @@ SCENES = {
         RESET
         GET c
         SPUBLISH c x
-    """,  # the last one, for the node stays a replica
+    """,  # must be last, because the node stays a replica
 }
 
 
@@ -227,7 +227,7 @@ def nodes(tmp_path_factory):
 
 
 def heard(node, scene):
-    """Each call of a scene with its reply."""
+    """Run a scenario and return each command with its reply."""
     node.tell("FLUSHALL")
     for slot in (3300, 7365):
         node.tell(f"CLUSTER SETSLOT {slot} STABLE")
@@ -273,7 +273,7 @@ def test_a_client_that_reads_from_replicas_is_flagged(nodes):
 def test_the_bus_counts_against_maxclients(server, tmp_path):
     with play(server, tmp_path) as node, Wire(node.address) as first:
         until(lambda: "connected_clients:1" in ask(first, "INFO clients"))
-        ask(first, "CONFIG SET maxclients 6")  # two for each of the puppets
+        ask(first, "CONFIG SET maxclients 6")  # two for each fake peer
         with Wire(node.address) as second:
             assert "PONG" in ask(second, "PING")
             with Wire(node.address) as third:

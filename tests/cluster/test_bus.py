@@ -1,4 +1,4 @@
-"""What a node says to other members, ours and a real one, heard by puppets."""
+"""The bus messages that a node, real or redislab, sends to fake peers."""
 
 import sys
 from itertools import takewhile
@@ -19,7 +19,7 @@ pytestmark = pytest.mark.parametrize(
 @pytest.mark.skipif(sys.platform != "linux", reason="it counts on how Linux treats a full backlog")
 def test_what_is_said_while_a_connection_is_being_made_arrives(server, tmp_path):
     with play(server, tmp_path) as node:
-        node.b.socket.listen(0)  # room for one connection; the next one waits until that is taken
+        node.b.socket.listen(0)  # room for one connection; the next waits until it is accepted
         until(lambda: "$b'events', $b'r" in node.tell("CLUSTER LINKS"))
         node.tell(f"DEBUG CLUSTERLINK KILL TO {B}")
         until(lambda: B in node.tell("CLUSTER LINKS"))

@@ -1,4 +1,4 @@
-"""Fault schedules for a cluster: what is drawn, what the checks see, and one that goes well."""
+"""Cluster chaos testing: schedule generation, invariant checks and complete runs."""
 
 from contextlib import closing
 
@@ -54,7 +54,7 @@ def test_an_epoch_that_goes_back_and_a_key_that_is_nobodys_are_seen():
     assert checks.look(1.0, [one, two]) == [(one, 0b0011), (two, 0b1100)]
     assert checks.look(2.0, [one, two._replace(slots=0b1110, config_epoch=6)])[0][1] == 0b0010
     checks.ended("one")
-    checks.look(3.0, [one._replace(epoch=4, config_epoch=4)])  # heard of, and not in its file
+    checks.look(3.0, [one._replace(epoch=4, config_epoch=4)])  # gossiped, never saved
     assert not checks.failures
     checks.look(4.0, [one._replace(epoch=3, config_epoch=4)])
     assert checks.failures.pop().what == "the epoch of one goes back from 4 to 3"
@@ -73,7 +73,7 @@ REPLICA = MASTER._replace(name="two", is_master=False, config_epoch=2, slots=0)
 
 
 def twins(before, logged, slots):
-    """What is said of a second node that comes to have the epoch of `MASTER`."""
+    """Return the failures and notes when a second node takes the config epoch of `MASTER`."""
     checks = ClusterChecks()
     checks.look(1.0, [MASTER, before])
     for text in logged:
@@ -148,7 +148,7 @@ def test_a_second_winner_is_only_noted_if_the_first_has_voted_for_it():
     assert checks.failures[0].what == "one and two both serve slot 1 in epoch 5"
 
 
-# Those of the first writes that the first master serves.
+# The slots of the first few writes that belong to the first master.
 SLOTS = [slot for number in range(9) if (slot := key_slot(b"write-1:%d" % number)) < 5461]
 
 
@@ -160,7 +160,7 @@ def test_a_stale_claim_explains_a_loss_only_in_a_slot_that_was_moved(were_moved)
     actions = (
         *(moves if were_moved else ()),
         Action(2.0, "kill", "redis-1"),
-        # The old master has to speak before anybody tells it what has happened.
+        # The old master must send its claim before it learns of the failover.
         *(Action(6.0, "cut", "redis-1", f"redis-{number}") for number in (2, 3, 5, 6)),
         Action(6.0, "pause", "redis-4"),
         Action(6.0, "restart", "redis-1"),
@@ -170,7 +170,7 @@ def test_a_stale_claim_explains_a_loss_only_in_a_slot_that_was_moved(were_moved)
     with closing(ClusterRun(schedule)) as run:
 
         def mark(action):
-            if action.do == "kill":  # as late pings do
+            if action.do == "kill":  # as late pings would
                 run.lab.place.running("redis-4").cluster.unclaimed = sum(1 << n for n in SLOTS)
 
         report = run.run(mark)

@@ -1,7 +1,7 @@
-"""A member of a cluster, ours and a real one, call by call (`calls/*.txt`).
+"""Cluster-mode commands, compared with real Redis call by call (`calls/*.txt`).
 
-The notation of the calls is told in `tests/differential/harness.py`. Each of the two serves all
-slots, and knows nobody else.
+`tests/differential/harness.py` describes the notation. Each server is a single-node cluster that
+owns all slots.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ PATIENCE_S = 60.0
 
 @contextmanager
 def founded(server) -> Iterator[Address]:
-    """A node that serves all slots."""
+    """Start a node that serves all slots."""
     with server("--cluster-enabled", "yes") as address, Wire(address) as wire:
         assert wire.call(b"CLUSTER", b"ADDSLOTSRANGE", b"0", b"16383").text == b"OK"
         ends = time.monotonic() + PATIENCE_S

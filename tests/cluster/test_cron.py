@@ -1,6 +1,6 @@
-"""When a member looks at what it knows, ours and a real one.
+"""The timing of the cluster cron, in real Redis and redislab.
 
-At each look it connects anew to a puppet that has hung up, and by that the looks are seen.
+Each run reconnects to a fake peer that has disconnected, which makes the runs observable.
 """
 
 import time
@@ -18,12 +18,12 @@ both = pytest.mark.parametrize("server", [real_server, our_server])
 
 
 def hang_up(puppet):
-    """Wait until the node connects, and end that connection."""
+    """Wait for the node to connect, then close the connection."""
     puppet.socket.accept()[0].close()
 
 
 def stays_away(puppet):
-    """Whether the node lets five looks go by without connecting."""
+    """Return whether the node fails to connect within five cron periods."""
     patience = puppet.socket.gettimeout()
     puppet.socket.settimeout(0.5)
     try:
@@ -50,7 +50,7 @@ def test_a_low_hz_slows_it_down(server, tmp_path):
         began = time.monotonic()
         for _ in range(3):
             hang_up(node.b)
-        assert time.monotonic() - began > 0.9  # two whole periods, however late the first was seen
+        assert time.monotonic() - began > 0.9  # two full periods, even if the first was seen late
 
 
 @both

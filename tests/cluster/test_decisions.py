@@ -1,4 +1,4 @@
-"""The decisions of a member of a cluster, as functions over plain state."""
+"""Unit tests of the cluster's decision functions over plain state."""
 
 from itertools import pairwise
 from random import Random
@@ -20,7 +20,7 @@ def member(letter, flags=Flag.MASTER, **facts):
 
 
 def town(*, shares=((0, 5460), (5461, 10922), (10923, 16383))):
-    """A cluster of masters `a`, `b`, `c`, the first of them this node."""
+    """Return a cluster and its masters `a`, `b` and `c`; `a` is this node."""
     found = [member("a", Flag.MASTER | Flag.MYSELF, config_epoch=1)]
     found += [member(each, config_epoch=at + 2) for at, each in enumerate("bc")]
     cluster = Cluster(found[0], {each.name: each for each in found}, current_epoch=3, is_ok=True)
@@ -40,8 +40,8 @@ def town(*, shares=((0, 5460), (5461, 10922), (10923, 16383))):
         (b"", 0),
         (b"{user1000}.following", 3443),
         (b"{user1000}.followers", 3443),
-        (b"foo{}{bar}", 8363),  # nothing between the braces: the whole key counts
-        (b"foo{{bar}}zap", 4015),  # `{bar` does
+        (b"foo{}{bar}", 8363),  # empty hash tag: the whole key is hashed
+        (b"foo{{bar}}zap", 4015),  # the tag is `{bar`
         (b"foo{bar}{zap}", 5061),
     ],
 )
@@ -171,7 +171,7 @@ def test_a_master_votes_for_one_replica_of_a_failed_master_in_an_epoch():
     cluster.last_vote_epoch = 3
     assert asked(cluster, replica, **facts) == "I don't know its master"
     a.flags = Flag.REPLICA | Flag.MYSELF
-    assert asked(cluster, replica, **facts) == ""  # it has no vote, and says nothing
+    assert asked(cluster, replica, **facts) == ""  # a replica denies silently
 
 
 # -- elections, orphans, state ---------------------------------------------------------------------
@@ -228,7 +228,7 @@ def test_the_file_is_read_as_it_was_written():
     "text",
     [
         b"abc\n",
-        b"%b 127.0.0.1:1@2 master - 0 0 1 connected\n" % (b"a" * 40),  # who am I?
+        b"%b 127.0.0.1:1@2 master - 0 0 1 connected\n" % (b"a" * 40),  # no "myself"
         b"%b 127.0.0.1 myself,master - 0 0 1 connected\n" % (b"a" * 40),
         b"%b 127.0.0.1:1@2 myself,king - 0 0 1 connected\n" % (b"a" * 40),
         b"%b 127.0.0.1:1@2 myself,master - 0 0 1 connected 16384\n" % (b"a" * 40),

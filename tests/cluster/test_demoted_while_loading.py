@@ -15,7 +15,7 @@ def lists_of(town, name):
 
 
 def test_the_rest_of_its_file_is_not_replayed_onto_the_new_masters_data(monkeypatch):
-    # Let it read the bus while it loads, as a replica does, so that only replication guards it.
+    # Process bus messages while loading, as a replica does, so only the replication guard is left.
     monkeypatch.setattr(ClusterNode, "defers_messages", False)
     with Town(appendonly="yes", **SLOW) as town:
         for n in range(ROUNDS):

@@ -1,4 +1,4 @@
-"""A cluster of ours in virtual time: it fails over, moves slots, and stops where it has to."""
+"""A simulated redislab cluster: failover, slot migration and partitions."""
 
 import pytest
 import redis
@@ -18,7 +18,7 @@ def test_a_replica_takes_its_masters_place_and_the_old_master_follows_it():
         town.kill("cache-1")
         killed = town.now
         town.until(lambda: town.master_of(0) == "cache-4")
-        # It is FAIL after the timeout, and stands for election half a second to a second later.
+        # The master is marked FAIL after the timeout, and the election starts 0.5 to 1 s later.
         assert town.now - killed < TIMEOUT_MS / 1000 * 1.5 + 2
         assert town.clients["cache-4"].exists(*keys[:1]) == 1
         town.until(town.is_well)
@@ -46,7 +46,7 @@ def test_a_slot_moves_while_it_is_served():
         town.move(SLOT, "cache-1", "cache-2")
         assert town.tell("cache-2", "COUNTKEYSINSLOT", SLOT) == 25
         assert target.get("{user1000}:7") == "7"
-        # Everybody believes the new owner, whose epoch is the greatest.
+        # All nodes accept the new owner, because it has the highest epoch.
         town.until(lambda: all(town.master_of(SLOT, by=name) == "cache-2" for name in town.names))
         assert town.clients["cache-1"].dbsize() == 0
         town.run_for(0.1)
@@ -75,7 +75,7 @@ def test_a_replica_that_lags_takes_over_as_soon_as_it_has_caught_up():
             town.clients[replica].client_pause(5000, all=False)
             town.clients[master].set(keys_of(share, 1)[0], 1)
             town.tell(replica, "FAILOVER")
-            town.run_for(0.33)  # at another point between two looks each time
+            town.run_for(0.33)  # a different point in the cron period each time
             assert node.role == "replica"
             town.clients[replica].client_unpause()
             town.run_for(0.01)
@@ -108,7 +108,7 @@ def test_who_is_cut_off_with_the_minority_serves_nobody():
             town.clients["cache-1"].set(key, 1)
         town.until(lambda: town.master_of(0) == "cache-4")
         town.heal()
-        # It hears of its successor before it serves anybody.
+        # The old master learns of its successor before it serves clients again.
         town.until(lambda: town.node("cache-1").cluster.is_ok)
         with pytest.raises(redis.exceptions.MovedError):
             town.clients["cache-1"].set(key, 1)
@@ -148,7 +148,7 @@ def test_others_hear_of_what_a_node_announces_anew():
         town.until(lambda: (there.hostname, there.port) == ("", 7777))
         settings("cluster-announce-port", 0)
         town.until(lambda: there.port == port)
-        # This one does not stand for election, and its master has no other replica.
+        # This replica may not start an election, and its master has no other replica.
         settings("cluster-replica-no-failover", "yes")
         town.until(lambda: there.flags & Flag.NOFAILOVER)
         town.kill("cache-1")
@@ -173,7 +173,7 @@ def test_a_replica_that_is_started_again_goes_on_where_it_was():
         town.restart("cache-4")
         town.until(town.is_well)
         assert "Successful partial resynchronization" in town.log("cache-4")
-        # What has expired is still there: only its master deletes it.
+        # The expired keys remain, because only the master deletes them.
         assert town.clients["cache-4"].dbsize() == 21
 
 
@@ -186,7 +186,7 @@ def test_a_replica_runs_only_scripts_that_say_that_they_write_nothing():
         replica = town.client("cache-4", decode_responses=True)
         replica.execute_command("READONLY")
         read = "return redis.call('get', KEYS[1])"
-        assert replica.eval(read, 1, key) == "1"  # those of old say nothing, and may try
+        assert replica.eval(read, 1, key) == "1"  # scripts without a shebang are allowed to try
         assert replica.eval(f"#!lua flags=no-writes\n{read}", 1, key) == "1"
         with pytest.raises(redis.exceptions.MovedError):
             replica.eval(f"#!lua\n{read}", 1, key)

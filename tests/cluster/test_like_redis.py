@@ -1,4 +1,4 @@
-"""What fault schedules come across in a cluster: real nodes do the same."""
+"""Cluster anomalies found by fault schedules, confirmed to occur in real Redis too."""
 
 import pytest
 import redis
@@ -20,7 +20,7 @@ def migrate(lab, timeout_ms=60_000, **options):
 
 
 def move_half_way(lab):
-    """The key is at redis-2 and its replica, and the slot still belongs to redis-1."""
+    """Migrate the key to redis-2 and its replica, leaving the slot assigned to redis-1."""
     lab.client("redis-1").set(KEY, "Ann")
     lab.tell("redis-2", "SETSLOT", SLOT, "IMPORTING", lab.id_of("redis-1"))
     lab.tell("redis-1", "SETSLOT", SLOT, "MIGRATING", lab.id_of("redis-2"))
@@ -100,7 +100,7 @@ def test_a_replica_that_has_never_reached_its_master_does_not_stand(world):
 def test_masters_that_cannot_hear_each_other_take_a_slot_in_the_same_epoch(world):
     rivals = ("redis-1", "redis-2")
     with ClusterLab(world=world, replicas=0) as lab:
-        slot = 16383  # of redis-3, whose epoch is the greatest
+        slot = 16383  # of redis-3, which has the highest epoch
         lab.partition(*[[name] for name in lab.nodes])
         for name in rivals:
             lab.tell(name, "SETSLOT", slot, "IMPORTING", lab.id_of("redis-3"))
@@ -126,7 +126,7 @@ def test_a_replica_whose_master_dies_while_it_loads_is_elected_with_all_data(wor
             return lab.log("redis-4").count("Loading DB in memory")
 
         before = loads()
-        at_once = master.pipeline()  # so that the keys come with a full sync, and in no other way
+        at_once = master.pipeline()  # so that the keys arrive only through a full sync
         at_once.execute_command("DEBUG", "CHANGE-REPL-ID")
         at_once.client_kill_filter(_type="replica").mset(keys).execute()
         while loads() == before:

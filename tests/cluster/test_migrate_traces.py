@@ -1,4 +1,4 @@
-"""What MIGRATE leaves behind on its source, ours and a real one: events, slow log, statistics."""
+"""MIGRATE's side effects on the source (events, slow log, stats), compared with real Redis."""
 
 import re
 

@@ -1,4 +1,4 @@
-"""The table of a slot's states, held against our nodes and against real ones."""
+"""The slot state machine, checked against redislab and real Redis nodes."""
 
 from itertools import product
 

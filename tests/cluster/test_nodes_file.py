@@ -1,4 +1,4 @@
-"""`nodes.conf` between two programs: locked, damaged, handed over from one to the other."""
+"""`nodes.conf` in real Redis and redislab: locking, corruption and compatibility."""
 
 from __future__ import annotations
 
@@ -25,13 +25,13 @@ CORRUPT = "Unrecoverable error: corrupted cluster config file."
 
 
 def running(kind: str, folder: Path, *options: str):
-    """A member of a cluster that has its files in a folder."""
+    """Start a cluster node with its files in a directory."""
     start = real_server if kind == REAL else our_server
     return start("--cluster-enabled", "yes", "--dir", str(folder), *options)
 
 
 def refused(kind: str, folder: Path) -> str:
-    """What a node says that does not start with the files in a folder."""
+    """Return the output of a node that refuses to start with the files in a directory."""
     program = OUR_PROGRAM if kind == OURS else (shutil.which(REAL) or pytest.skip("no real one"),)
     options = ("--port", str(free_port(with_bus=True)), "--cluster-enabled", "yes")
     done = subprocess.run(
@@ -51,11 +51,11 @@ def test_two_nodes_do_not_share_a_file(first: str, second: str, tmp_path: Path) 
     with running(first, tmp_path) as address, Wire(address) as wire:
         assert (
             wire.call(b"CLUSTER", b"SAVECONFIG").text == b"OK"
-        )  # what it found out since it began
+        )  # flush what has changed since startup
         before = (tmp_path / "nodes.conf").read_bytes()
         assert TAKEN in refused(second, tmp_path)
         assert (tmp_path / "nodes.conf").read_bytes() == before
-        # It is written in its place, so the lock holds on.
+        # The file is rewritten in place, so the lock stays valid.
         assert wire.call(b"CLUSTER", b"ADDSLOTSRANGE", b"0", b"16383").text == b"OK"
         assert wire.call(b"CLUSTER", b"SAVECONFIG").text == b"OK"
         assert TAKEN in refused(second, tmp_path)

@@ -19,7 +19,7 @@ SLOW_LOAD = {"appendonly": "yes", "key-load-delay": 10_000, "repl-diskless-sync-
     ],
 )
 def test_no_command_is_applied_twice_if_the_shard_has_a_new_master(world, restarted):
-    # Real Redis answers, and reads the bus, only once in 1,024 commands of the file.
+    # Real Redis serves clients and reads the bus only once per 1,024 commands of the file.
     length = 1100 if world == "redis" else LENGTH
     config = SLOW_LOAD | ({"key-load-delay": 2000} if world == "redis" else {})
     replicas = 2 if restarted == "replica" else 1

@@ -1,4 +1,4 @@
-"""What comes on the port for nodes and makes no sense: a closed link, a line in the log."""
+"""Invalid bus input closes the link and is logged; a suspended node is replaced and recovers."""
 
 import asyncio
 from contextlib import suppress
@@ -53,7 +53,7 @@ def test_a_master_that_stands_still_is_replaced():
     with Town() as town:
         town.node("cache-1").sleep(10)
         town.until(lambda: town.master_of(0) == "cache-4", 5)
-        assert town.node("cache-1").cluster.myself.is_master  # it has heard nothing
+        assert town.node("cache-1").cluster.myself.is_master  # it has processed no messages
         town.until(lambda: town.node("cache-1").role == "replica")
         town.until(town.is_well)
         assert town.clients["cache-4"].set(keys_of(0, 1)[0], 1)
@@ -61,7 +61,7 @@ def test_a_master_that_stands_still_is_replaced():
 
 def test_who_hung_up_meanwhile_does_not_keep_a_node_from_waking(monkeypatch):
     def refuse(_transport):
-        raise RuntimeError("the handler is closed")  # as uvloop does before it tells of the end
+        raise RuntimeError("the handler is closed")  # as uvloop does before it reports the close
 
     with Town() as town:
         node = town.node("cache-1")

@@ -1,4 +1,4 @@
-"""TLS between nodes, with clients, and with the target of a move: ours and real ones together."""
+"""TLS for the bus, clients and MIGRATE in a mixed cluster of real Redis and redislab."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def test_a_cluster_that_speaks_tls_alone(certificates: Path) -> None:
             assert town.cli("-c", "-p", first, "set", key, "kept") == "OK"
             town.reshard(source, target, 3)
             assert town.tell(target, "get", key) == "kept"
-        # Ours has been asked for its data by a real replica, and the other way around.
+        # A real replica has synced from a redislab master, and the other way around.
         roles = [town.tell(n, "role").split("\n") for n in range(6)]
         assert [role[0] for role in roles] == ["master"] * 3 + ["slave"] * 3
         town.until(lambda: all("up" in town.link(n) for n in (3, 4, 5)))

@@ -1,4 +1,4 @@
-"""Six nodes of ours in a simulation, put together by the commands that redis-cli gives."""
+"""A simulated cluster of six redislab nodes, joined with the commands that redis-cli sends."""
 
 from redislab.cluster.slots import key_slot
 from redislab.labs.caches import CacheLab
@@ -17,7 +17,7 @@ class Town(CacheLab):
         self.clients = {each: self.client(each, decode_responses=True) for each in self.names}
         self._askers = {each: self.client(each, decode_responses=True) for each in self.names}
         for client in self._askers.values():
-            client.response_callbacks.clear()  # redis-py would take the answers apart
+            client.response_callbacks.clear()  # keep redis-py from parsing the replies
         for place, name in enumerate(self.names):
             self.tell(name, "SET-CONFIG-EPOCH", place + 1)
         for name, share in zip(self.names, SHARES, strict=False):
@@ -32,22 +32,22 @@ class Town(CacheLab):
         self.until(self.is_well)
 
     def tell(self, name, *words):
-        """CLUSTER with some words, and the answer as it comes."""
+        """Send a CLUSTER subcommand to a node and return the unparsed reply."""
         return self._askers[name].execute_command("CLUSTER", *words)
 
     def until(self, condition, seconds=60):
-        """Let virtual time pass until something holds; the conditions below cost no message."""
+        """Advance virtual time until a condition is true; the checks below send no messages."""
         ends = self.now + seconds
         while not condition():
             assert self.now < ends, f"not so after {seconds} s"
             self.run_for(0.1)
 
     def node(self, name):
-        """The node itself."""
+        """Return the running node object."""
         return self._world.running(name)
 
     def is_complete(self):
-        """Whether all know each other by name."""
+        """Return whether every node has completed its handshake with every other."""
         known = [self.node(name).cluster.members.values() for name in self.names]
         return all(
             len(members) == len(self.names) and not any(each.in_handshake for each in members)
@@ -55,7 +55,7 @@ class Town(CacheLab):
         )
 
     def is_well(self):
-        """Whether all that run serve, and every replica has its master's data."""
+        """Return whether all running nodes are ok and every replica's master link is up."""
         running = [self.node(name) for name in self.names if self._world.state(name) == "running"]
         return all(
             each.cluster.is_ok
@@ -64,7 +64,7 @@ class Town(CacheLab):
         )
 
     def master_of(self, slot, by="cache-2"):
-        """Who serves a slot, as a node sees it."""
+        """Return the name of a slot's owner, as the node `by` sees it."""
         owner = self.node(by).cluster.owners[slot]
         return next((name for name, each in self.ids.items() if owner and each == owner.name), None)
 
@@ -81,7 +81,7 @@ class Town(CacheLab):
 
 
 def keys_of(share, count):
-    """So many keys whose slots lie in a range."""
+    """Return `count` keys whose slots are in a shard's initial range."""
     first, last = SHARES[share]
     found = (f"key:{n}" for n in range(100 * count + 100))
     return [key for key in found if first <= key_slot(key.encode()) <= last][:count]

@@ -1,14 +1,13 @@
-"""Trees of nodes under writes of every kind, while links are cut and nodes killed at random.
+"""Replication chaos test: random writes to a tree of nodes, with random link cuts and kills.
 
-A run is decided by its seed: the tree, the writes, the faults. Once the faults stop, one node is
-the master and all others follow it, straight or over others; then all must have the same data
-within `SETTLE_S`. In `sim` the same seed gives the same history, and a run takes a fraction of a
-second.
+The seed determines the tree, the writes and the faults. After the faults stop, one node is the
+master and all others replicate from it, directly or in a chain; all must converge within
+`SETTLE_S`. In `sim`, a run is deterministic and takes a fraction of a second.
 
 ```console
 $ python -m tests.replication.chaos --world sim --seed 1 --count 1000
 $ python -m tests.replication.chaos --world live --seconds 600
-$ python -m tests.replication.chaos --world sim --seed 4711 --count 1   # one run again
+$ python -m tests.replication.chaos --world sim --seed 4711 --count 1   # repeat one run
 ```
 """
 
@@ -36,13 +35,13 @@ CONFIG = {
     "repl-backlog-size": "16kb",
     "enable-debug-command": "yes",
 }
-# What is written: of these families of the fuzzer's calls, none of which waits for long.
+# The fuzzer's command families to draw writes from; none of them blocks for long.
 WRITERS = (
     *("strings", "lists", "sets", "hashes", "sorted_sets", "geo", "streams", "groups", "bitmaps"),
     *("hyperloglog", "keys", "expiry", "sort", "transactions", "scripts"),
 )
-# Those that wait are left out, and BITFIELD ... OVERFLOW FAIL, which makes a string longer without
-# telling replicas: real Redis, too.
+# Blocking commands are skipped, and so is BITFIELD ... OVERFLOW FAIL, which can grow a string
+# without propagating the change, in real Redis too.
 _BLOCKING = frozenset((b"blpop", b"brpop", b"blmove", b"brpoplpush", b"bzpopmin", b"bzpopmax"))
 _WAITING = _BLOCKING | {b"blmpop", b"bzmpop", b"xread", b"xreadgroup", b"wait", b"subscribe"}
 FUNCTION = (
@@ -53,14 +52,14 @@ FUNCTION = (
 
 @dataclass
 class Report:
-    """What one run was.
+    """The result of one chaos run.
 
     Attributes:
-        seed: its seed.
-        steps: what was done, in order.
-        digests: the digest of each node's data at the end.
-        settled_s: how long the nodes took to agree once the faults had stopped.
-        full, partial: resynchronizations of either kind.
+        seed: The run's seed.
+        steps: The faults and other actions, in order.
+        digests: Each node's final data digest.
+        settled_s: The seconds that the nodes took to converge after the faults stopped.
+        full, partial: The numbers of full and partial resyncs.
     """
 
     seed: int
@@ -84,13 +83,13 @@ class Report:
 
 
 class Chaos:
-    """One run.
+    """One chaos run.
 
     Args:
-        lab: its nodes.
-        seed: what decides everything.
-        steps: how many steps to take.
-        writes: how many calls to write between two steps.
+        lab: The lab with the nodes.
+        seed: The seed for all random choices.
+        steps: The number of fault steps.
+        writes: The number of writes between two steps.
     """
 
     def __init__(self, lab: ReplicationLab, seed: int, *, steps: int, writes: int) -> None:
@@ -107,7 +106,7 @@ class Chaos:
         self._clients: dict[str, redis.Redis] = {}
 
     def run(self) -> Report:
-        """Do it all."""
+        """Build the tree, inject faults under writes, recover, and wait for convergence."""
         self._plant()
         for _ in range(self._steps):
             for _ in range(self._writes):
@@ -122,14 +121,14 @@ class Chaos:
     def _client(self, name: str) -> redis.Redis:
         client = self._clients.get(name)
         if client is None:
-            # At the observer's place: what is tested is what nodes make of faults, not clients.
+            # Connect from the observer, because this tests how nodes handle faults, not clients.
             client = self._clients[name] = self.lab.client(
                 name, at="observer", socket_timeout=1, protocol=2, single_connection_client=True
             )
         return client
 
     def _write(self) -> None:
-        """A call that writes, to a node that may be no master any more."""
+        """Send a random write, usually to the root, which may no longer be a master."""
         random = self.random
         name = self._root if random.random() < 0.9 else random.choice(self._names)
         if name in self._down or name in self._paused:
@@ -154,7 +153,7 @@ class Chaos:
         except (redis.ConnectionError, redis.TimeoutError):
             self._clients.pop(name).close()
         except (redis.RedisError, ValueError, TypeError, IndexError, KeyError, AttributeError):
-            pass  # many calls of the fuzzer are wrong, and of some redis-py expects other answers
+            pass  # many fuzzed commands are invalid, and redis-py cannot parse some replies
 
     # -- faults ----------------------------------------------------------------------------------
 
@@ -222,7 +221,7 @@ class Chaos:
         self._tell(name, where.host, str(where.port))
 
     def _insist(self, name: str, master: str | None) -> None:
-        """Change what a node follows, None for nobody, however long it is loading."""
+        """Set a node's master (None to promote it), retrying while the node is loading."""
         for _ in range(200):
             try:
                 if master is None:
@@ -237,12 +236,12 @@ class Chaos:
     # -- trees -----------------------------------------------------------------------------------
 
     def _plant(self) -> None:
-        """Let every node follow one that comes before it."""
+        """Make every node a replica of a random earlier node."""
         for place, name in enumerate(self._names[1:], 1):
             self._insist(name, self.random.choice(self._names[:place]))
 
     def _calm(self) -> None:
-        """No faults any more: everybody is there, and follows the root over some way."""
+        """Undo all faults and rebuild a random tree under the current root."""
         for name in sorted(self._paused):
             self.lab.resume(name)
         for name in sorted(self._down):
@@ -263,10 +262,10 @@ class Chaos:
             planted.append(name)
 
     def _settle(self) -> None:
-        """Wait until all have the same, and write down what they have."""
+        """Wait until all nodes have the same data, and record their digests."""
         lab, report = self.lab, self.report
         began = lab.now
-        # Something that comes last, and something that selects a database.
+        # A final write, which also makes the stream select a database.
         client = self._client(self._root)
         client.execute_command("SELECT", 1)
         client.execute_command("SET", "last", str(report.seed))
@@ -310,7 +309,7 @@ def run(
     writes: int = 12,
     real: int | None = None,
 ) -> Report:
-    """One run in a world; in `live`, as many of the nodes as `real` says are redis-servers."""
+    """Perform one chaos run; in `live`, `real` of the nodes are real redis-servers."""
     random = Random(f"nodes {seed}")
     if real is None:
         real = 0 if world == "sim" else nodes // 2
@@ -327,7 +326,7 @@ def run(
 
 
 def options(random: Random) -> dict[str, str]:
-    """Directives that decide how data sets are sent and loaded."""
+    """Return random directives for how RDB payloads are sent and loaded."""
     return {
         "repl-diskless-sync": random.choice(("yes", "yes", "no")),
         "repl-diskless-load": random.choice(("disabled", "disabled", "swapdb", "on-empty-db")),
@@ -337,7 +336,7 @@ def options(random: Random) -> dict[str, str]:
 
 
 def main() -> None:
-    """Run as the command line says."""
+    """Run chaos seeds from the command line."""
     parser = argparse.ArgumentParser(description="Cut and kill, and see whether nodes agree again.")
     parser.add_argument("--world", default="sim", choices=("sim", "live", "redis"))
     parser.add_argument("--seed", type=int, default=1, help="the first seed")
@@ -353,7 +352,7 @@ def main() -> None:
         ran += 1
         if not report.agrees or chosen.world != "sim" or chosen.count == 1:
             bad += not report.agrees
-            print(report, flush=True)  # noqa: T201 - a program that talks to a terminal
+            print(report, flush=True)  # noqa: T201 - a command-line tool
         if chosen.count == 1:
             print("\n".join(report.steps))  # noqa: T201
     print(f"{ran} runs, {bad} of them did not agree")  # noqa: T201

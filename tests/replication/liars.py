@@ -1,4 +1,4 @@
-"""A replica of ours in simulated time, and masters that play what a test has written for them."""
+"""A scripted fake master and a redislab replica of it, in simulated time."""
 
 from __future__ import annotations
 
@@ -26,11 +26,11 @@ MASTER, REPLICA = "master", "replica"
 
 
 class Talk:
-    """One connection of a replica to a master that is played.
+    """One connection from the replica to the fake master.
 
     Attributes:
-        said: what the replica has said, as commands.
-        at: when it came, in virtual seconds.
+        received: The commands that the replica has sent.
+        connected_at: The virtual time of the connection, in seconds.
     """
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
@@ -40,7 +40,7 @@ class Talk:
         self.at = asyncio.get_running_loop().time()
 
     async def hear(self, name: bytes) -> list[bytes]:
-        """The replica's next command of this name; those before it are answered."""
+        """Return the replica's next command with this name, answering any before it."""
         while True:
             data = await self._reader.read(1 << 16)
             if not data:
@@ -56,14 +56,14 @@ class Talk:
         self._writer.write(data)
 
     async def say_for_ever(self, data: bytes) -> None:
-        """Send bytes as long as the replica takes them."""
+        """Send the bytes repeatedly until the replica disconnects."""
         while True:
             self.say(data)
             await self._writer.drain()
             await asyncio.sleep(0.001)
 
     def offer(self, payload: bytes, offset: int = 100) -> None:
-        """Answer PSYNC with a data set of known length."""
+        """Answer PSYNC with +FULLRESYNC and a length-prefixed payload."""
         self.say(b"+FULLRESYNC %b %d\r\n$%d\r\n" % (ID.encode(), offset, len(payload)))
         self.say(payload)
 
@@ -72,12 +72,12 @@ class Talk:
         self.say(bulks(words))
 
     async def until_it_hangs_up(self) -> None:
-        """Wait for the end of the connection."""
+        """Wait until the replica closes the connection."""
         while data := await self._reader.read(1 << 16):
             self.said += self._parser.feed(data)
 
     def hang_up(self) -> None:
-        """End the connection."""
+        """Close the connection."""
         self._writer.close()
 
 
@@ -85,7 +85,7 @@ Script = Callable[[Talk], Coroutine[Any, Any, None]]
 
 
 class Player:
-    """A master that plays one script after the other, one a connection; the last one again."""
+    """A fake master that runs one script per connection, repeating the last script."""
 
     def __init__(self, scripts: list[Script], config: Config) -> None:
         self._scripts = scripts
@@ -106,7 +106,7 @@ class Player:
             await script(talk)
             await talk.until_it_hangs_up()
         except OSError:
-            pass  # the replica has hung up, as it should on a liar
+            pass  # the replica disconnected, as it should from a misbehaving master
         finally:
             writer.close()
 
@@ -119,12 +119,12 @@ class Player:
 
 
 class LiarLab(Lab):
-    """A master that is played, and a replica of it.
+    """A lab with a scripted fake master and one replica.
 
     Args:
-        scripts: what the master plays, a connection each.
-        config: directives of the replica.
-        follows: the replica begins to follow the master at once.
+        scripts: The master's scripts, one per connection.
+        config: The replica's directives.
+        follows: Whether to send REPLICAOF immediately.
     """
 
     relayed = False
@@ -147,34 +147,34 @@ class LiarLab(Lab):
         directives = {"repl-timeout": "10", "enable-debug-command": "yes"} | dict(config or {})
         self._start(NodeSpec(REPLICA, directives))
         self.replica: redis.Redis = self.client(REPLICA)
-        self.replica.set("mine", "old")  # what it has before it knows the master
+        self.replica.set("mine", "old")  # data from before the first sync
         if follows:
             self.replica.execute_command("REPLICAOF", where.host, where.port)
 
     @property
     def talks(self) -> list[Talk]:
-        """The connections so far."""
+        """The replica's connections to the fake master so far."""
         assert self.player is not None
         return self.player.talks
 
     @property
     def pauses(self) -> list[float]:
-        """How long the replica has waited between two attempts, in seconds."""
+        """The seconds between the replica's consecutive connection attempts."""
         times = [talk.at for talk in self.talks]
         return [after - before for before, after in itertools.pairwise(times)]
 
     @property
     def is_linked(self) -> bool:
-        """Whether the replica says that it follows its master."""
+        """Whether the replica reports `master_link_status:up`."""
         return self.replica.info("replication")["master_link_status"] == "up"
 
     def snapshot(self) -> Any:
-        """What the replica says of itself."""
+        """Return the replica's INFO replication."""
         return self.replica.info("replication")
 
 
 def rdb(**strings: str) -> bytes:
-    """An RDB file with these strings."""
+    """Return an RDB file that contains these string keys."""
     engine = Engine(16, lambda: 0, Random(1))
     for key, value in strings.items():
         engine.databases[0].values[key.encode()] = value.encode()

@@ -1,7 +1,7 @@
-"""Both ends of replication by hand, on bare sockets, so that a test sees and says every byte.
+"""Both ends of the replication protocol on raw sockets, for byte-level tests.
 
-`RawReplica` is a replica that keeps what its master sends: the data set as bytes, the stream as
-commands. `RawMaster` listens, and plays the master that a test wants: an honest one or a liar.
+`RawReplica` records what its master sends: the RDB payload as bytes and the stream as commands.
+`RawMaster` listens and runs a test's script, which may follow or violate the protocol.
 """
 
 from __future__ import annotations
@@ -23,23 +23,23 @@ from tests.servers import HOST, Address
 TIMEOUT_S = 15.0 * PATIENCE
 _ACKNOWLEDGE_S = 0.2
 REPLICATION_ID = "a" * 40
-# An RDB file without keys, checksum and all, as redis-server 7.0 writes it.
+# An empty RDB file with its checksum field, in the format of redis-server 7.0.
 EMPTY_RDB = b"REDIS0010\xff" + bytes(8)
 
 Command = list[bytes]
 
 
 class RawReplica:
-    """A replica of a server.
+    """A minimal replica on a raw socket.
 
     Args:
-        address: the master.
-        start: synchronize at once.
+        address: The master's address.
+        start: Whether to handshake and sync immediately.
 
     Attributes:
-        answer: the master's answer to PSYNC, without its line end.
-        payload: the data set; None after a partial resynchronization.
-        offset: of the stream, how much of it has come as whole commands.
+        answer: The master's reply to PSYNC, without the line ending.
+        payload: The RDB payload; None after a partial resync.
+        offset: The replication offset, counting complete commands only.
     """
 
     def __init__(self, address: Address, *, start: bool = True) -> None:
@@ -63,19 +63,19 @@ class RawReplica:
         self.close()
 
     def close(self) -> None:
-        """End the connection."""
+        """Close the connection."""
         self.socket.close()
 
     # -- the handshake ---------------------------------------------------------------------------
 
     def introduce(self, *options: bytes) -> None:
-        """PING and REPLCONF, with the capabilities of 7.0 and further options."""
+        """Send PING and REPLCONF, with the Redis 7.0 capabilities and any extra options."""
         assert self.ask(b"PING") == b"+PONG"
         assert self.ask(b"REPLCONF", b"listening-port", b"1") == b"+OK"
         assert self.ask(b"REPLCONF", b"capa", b"eof", b"capa", b"psync2", *options) == b"+OK"
 
     def synchronize(self, replication_id: str = "?", offset: int = -1) -> None:
-        """PSYNC, and the data set if one comes."""
+        """Send PSYNC, and read the RDB payload if the master starts a full sync."""
         self.say(b"PSYNC", replication_id.encode(), b"%d" % offset)
         self.answer = self.line()
         if self.answer.startswith(b"+FULLRESYNC"):
@@ -87,7 +87,7 @@ class RawReplica:
             self.offset = offset - 1
 
     def read_payload(self) -> bytes:
-        """The data set, in either form."""
+        """Read an RDB payload, either length-prefixed or EOF-marked."""
         line = self.line()
         if line.startswith(b"$EOF:"):
             mark = line[5:45]
@@ -103,7 +103,7 @@ class RawReplica:
         return data
 
     def line(self) -> bytes:
-        """The next line that is not empty."""
+        """Read the next non-empty line."""
         while True:
             while b"\n" not in self._data:
                 self._read()
@@ -118,16 +118,16 @@ class RawReplica:
         self.socket.sendall(bulks(words))
 
     def ask(self, *words: bytes) -> bytes:
-        """Send a command; the line that answers it."""
+        """Send a command and return its one-line reply."""
         self.say(*words)
         return self.line()
 
     def acknowledge(self, offset: int | None = None) -> None:
-        """REPLCONF ACK."""
+        """Send REPLCONF ACK, by default with the current offset."""
         self.say(b"REPLCONF", b"ACK", b"%d" % (self.offset if offset is None else offset))
 
     def next(self) -> Command:
-        """The next command of the stream."""
+        """Read the next command of the stream."""
         while not self._commands:
             if not self._data:
                 self._read()
@@ -138,7 +138,7 @@ class RawReplica:
         return command
 
     def until(self, last: Command) -> list[Command]:
-        """The commands up to this one, PING and REPLCONF left out. Acknowledges them."""
+        """Read and acknowledge the commands before `last`, omitting PING and REPLCONF."""
         commands: list[Command] = []
         while (command := self.next()) != last:
             if command[0].upper() not in {b"PING", b"REPLCONF"}:
@@ -147,7 +147,7 @@ class RawReplica:
         return commands
 
     def _read(self) -> None:
-        """More bytes; meanwhile the master hears of us, as it does of any replica."""
+        """Read more bytes, sending periodic ACKs while waiting, like a real replica."""
         deadline = time.monotonic() + TIMEOUT_S
         while not select.select([self.socket], [], [], _ACKNOWLEDGE_S)[0]:
             if time.monotonic() > deadline:
@@ -162,11 +162,11 @@ class RawReplica:
 
 @dataclass
 class Session:
-    """One connection of a replica to a `RawMaster`.
+    """One connection from a replica to a `RawMaster`.
 
     Attributes:
-        socket: the connection.
-        requests: what the replica has said, as commands.
+        socket: The connection.
+        requests: The commands that the replica has sent.
     """
 
     socket: socket.socket
@@ -174,7 +174,7 @@ class Session:
     _parser: RequestParser = field(default_factory=RequestParser)
 
     def hear(self, name: bytes) -> Command:
-        """The replica's next command of this name; others before it are answered with +OK."""
+        """Return the replica's next command with this name, answering any before it."""
         while True:
             data = self.socket.recv(1 << 16)
             if not data:
@@ -195,7 +195,7 @@ class Session:
         self.socket.sendall(data)
 
     def full(self, offset: int, payload: bytes, replication_id: str = REPLICATION_ID) -> None:
-        """Answer PSYNC with a data set of known length."""
+        """Answer PSYNC with +FULLRESYNC and a length-prefixed payload."""
         self.say(b"+FULLRESYNC %b %d\r\n" % (replication_id.encode(), offset))
         self.say(b"$%d\r\n%b" % (len(payload), payload))
 
@@ -204,13 +204,13 @@ Script = Callable[[Session], None]
 
 
 class RawMaster:
-    """A master that plays one script after the other, one a connection; the last one again.
+    """A fake master that runs one script per connection, repeating the last script.
 
     Attributes:
-        address: where it listens.
-        sessions: the connections so far.
-        times: when they came, on the monotonic clock.
-        problems: what went wrong in scripts.
+        port: The listening port.
+        sessions: The connections so far.
+        times: The monotonic time of each connection.
+        problems: The exceptions that the scripts raised.
     """
 
     def __init__(self, scripts: Sequence[Script]) -> None:
@@ -238,12 +238,12 @@ class RawMaster:
                 try:
                     script(session)
                 except OSError:
-                    continue  # the replica has hung up, as it should on a liar
+                    continue  # the replica disconnected, as it should from a misbehaving master
                 except BaseException as problem:
                     self.problems.append(problem)
 
     def close(self) -> None:
-        """Listen no more."""
+        """Stop listening and close all connections."""
         with contextlib.suppress(OSError):
             self._listener.shutdown(socket.SHUT_RDWR)
         self._listener.close()
@@ -256,7 +256,7 @@ class RawMaster:
 
 @contextlib.contextmanager
 def raw_master(*scripts: Script) -> Iterator[RawMaster]:
-    """A master that plays these scripts, until the block ends."""
+    """Run a `RawMaster` with these scripts for the duration of the block."""
     master = RawMaster(scripts)
     try:
         yield master

@@ -1,8 +1,9 @@
-"""One scene played twice, by real servers and by ours, and what was said and logged in each.
+"""Differential harness: run a replication scenario on real Redis and on redislab, and compare.
 
-A scene is a function that gets a `Stage`. It starts servers, calls them, and notes what it sees;
-`compare_both` plays it with either kind and compares the notes. What differs from run to run by its
-nature is given names: ports are those of their server, replication ids are numbered as they appear.
+A scenario is a function that takes a `ServerGroup`. It starts servers, sends commands and records
+notes; `compare_both` runs it against both implementations and diffs the notes. Values that vary
+between runs are normalized: ports become server names, and replication IDs are numbered in order of
+appearance.
 """
 
 from __future__ import annotations
@@ -23,7 +24,7 @@ from tests.patience import until
 from tests.servers import HOST, Address, Wire, our_server, real_server
 
 WAIT_S = 20.0
-# Nothing but what a scene does adds to the stream.
+# No periodic PINGs, so that only the scenario adds to the stream.
 QUIET = ("--repl-diskless-sync-delay", "0", "--repl-ping-replica-period", "3600")
 _ID = re.compile(r"\b(?!0{39})[0-9a-fA-F]{39,40}\b")
 _CLIENT = re.compile(r"id=\d+ addr=\S+ .* resp=\d")
@@ -38,19 +39,19 @@ _VARYING = (
     (re.compile(r"(\$EOF:|master_sync_perc:)\S+"), r"\1x"),
 )
 _LOG_LINE = re.compile(r"^\d+:(\w) \d+ \w+ \d+ [\d:.]+ ([.\-*#]) (.*)$")
-# What only a process with children says, and what is told at another time: here old data stay until
-# the new data are there (see `payload.py`).
+# Log lines to ignore: those of forked children and of startup, and those that redislab logs at a
+# different point because it keeps the old data until the new data is loaded (see `payload.py`).
 _ONLY_REAL = re.compile(
     r"^C .*|.*(Flushing old data|Discarding previously|overcommit|WARNING|Server initialized).*"
 )
 
 
 class Stage:
-    """Servers of one kind, and notes about them.
+    """A group of servers of one implementation, with the observations recorded about them.
 
     Attributes:
-        notes: what was seen.
-        servers: by name.
+        notes: The normalized observations.
+        servers: The server addresses by name.
     """
 
     def __init__(self, kind: str, stack: ExitStack) -> None:
@@ -74,33 +75,33 @@ class Stage:
         self._logs[name] = 0
 
     def start_replica(self, name: str, of: str, *options: str) -> None:
-        """Start a server that replicates another one, and wait until it does."""
+        """Start a replica of another server, and wait until its link is up."""
         self.start(name, "--replicaof", f"{HOST} {self.servers[of].port}", *options)
         self.until_linked(name)
 
     def folder(self, name: str) -> Path:
-        """Where a server's files are."""
+        """Return a server's data directory."""
         return self._folder / name
 
     def wire(self, name: str, protocol: int = 2) -> Wire:
-        """A new connection."""
+        """Open a new connection to a server."""
         return self._stack.enter_context(Wire(self.servers[name], protocol))
 
     def ask(self, name: str, line: str) -> Reply:
-        """Call a server without a note, over a connection that is kept."""
+        """Send a command over a cached connection, without recording the reply."""
         wire = self._wires.get(name)
         if wire is None:
             wire = self._wires[name] = self.wire(name)
         return wire.call(*self._words(line))
 
     def call(self, name: str, line: str) -> Reply:
-        """Call a server and note its reply."""
+        """Send a command and record its reply."""
         reply = self.ask(name, line)
         self.note(f"{name}> {line}: {show(reply)}")
         return reply
 
     def _words(self, line: str) -> list[bytes]:
-        """The words of a line; `@name` is the port of a server."""
+        """Split a command line into arguments, replacing `@name` with that server's port."""
         words = shlex.split(line)
         return [
             b"%d" % self.servers[word[1:]].port if word[1:] in self.servers else word.encode()
@@ -110,11 +111,11 @@ class Stage:
     # -- waiting ---------------------------------------------------------------------------------
 
     def until(self, holds: Callable[[], Any], what: str) -> None:
-        """Wait until something holds."""
+        """Wait until a condition is true."""
         until(holds, lambda: "\n".join([what, *self.notes]), WAIT_S)
 
     def until_linked(self, *names: str) -> None:
-        """Wait until these replicas follow their masters."""
+        """Wait until the master links of these replicas are up."""
         for name in names:
             self.until(
                 lambda name=name: self.field(name, "master_link_status") == "up",
@@ -122,29 +123,29 @@ class Stage:
             )
 
     def until_online(self, master: str, place: int = 0) -> None:
-        """Wait until a master has told its log that it sends a replica what is written."""
+        """Wait until a master reports a replica as online."""
         slave = f"slave{place}"
         self.until(lambda: "state=online" in self.field(master, slave), f"{slave} is not online")
 
     def until_same(self, field: str, *names: str) -> None:
-        """Wait until servers say the same of something."""
+        """Wait until the servers report the same value for an INFO field."""
         self.until(
             lambda: len({self.field(name, field) for name in names}) == 1,
             f"{names} differ in {field}",
         )
 
     def until_even(self, *names: str) -> None:
-        """Wait until these servers are at the same place of the stream."""
+        """Wait until the servers have the same replication offset."""
         self.until_same("master_repl_offset", *names)
 
     def field(self, name: str, field: str) -> str:
-        """A field of INFO."""
+        """Return a field of a server's INFO, or an empty string if it is missing."""
         text = (self.ask(name, "INFO everything").text or b"").decode()
         found = re.search(rf"^{field}:(.*?)\r$", text, re.MULTILINE)
         return "" if found is None else found[1]
 
     def until_acknowledged(self, name: str) -> None:
-        """Wait until every replica of a server is online and has said that it has everything."""
+        """Wait until all replicas of a server are online and have acknowledged its offset."""
 
         def holds() -> bool:
             text = (self.ask(name, "INFO replication").text or b"").decode()
@@ -157,14 +158,14 @@ class Stage:
     # -- notes -----------------------------------------------------------------------------------
 
     def note(self, text: str) -> None:
-        """Note something."""
+        """Record an observation in normalized form."""
         self.notes.append(self._named(text))
 
     def note_info(self, *names: str, acknowledged: bool = True) -> None:
-        """Note what servers say of replication.
+        """Record the servers' INFO replication and ROLE.
 
-        A replica says once a second how far it is, so this waits until it has, unless the scene has
-        one that never will.
+        Replicas send an ACK once per second, so this waits for it first, unless `acknowledged` is
+        false because the scenario has a replica that never sends one.
         """
         for name in names:
             if acknowledged:
@@ -174,7 +175,7 @@ class Stage:
             self.call(name, "ROLE")
 
     def note_log(self, *names: str, only: str = "") -> None:
-        """Note what servers have logged since they were asked last; only lines with this in it."""
+        """Record the log lines since the last call that match the pattern `only`."""
         for name in names:
             lines = (self.folder(name) / "log").read_text().splitlines()
             for line in lines[self._logs[name] :]:
@@ -186,7 +187,7 @@ class Stage:
             self._logs[name] = len(lines)
 
     def skip_log(self, *names: str) -> None:
-        """Leave out what servers have logged so far."""
+        """Skip everything that the servers have logged so far."""
         for name in names:
             self._logs[name] = len((self.folder(name) / "log").read_text().splitlines())
 
@@ -205,13 +206,13 @@ class Stage:
 
 @contextmanager
 def stage(kind: str) -> Iterator[Stage]:
-    """A stage with servers of a kind, "real" or "ours", until the block ends."""
+    """Provide a `ServerGroup` of one kind, "real" or "ours", for the duration of the block."""
     with ExitStack() as stack:
         yield Stage(kind, stack)
 
 
 def compare_both(scene: Callable[[Stage], None]) -> None:
-    """Play a scene with real servers and with ours, at the same time, and compare the notes."""
+    """Run a scenario concurrently on real Redis and on redislab, and compare the notes."""
 
     def play(kind: str) -> list[str]:
         with stage(kind) as played:

@@ -1,7 +1,7 @@
-"""Runs one sequence of calls on two masters, and compares what each of them sends to its replicas.
+"""Differential fuzzer that compares the replication streams of real Redis and redislab.
 
-The sequences are those of `tests/differential/fuzz_generator.py`. After every call both streams are
-read up to a message that was published behind it, so that a difference names the call it is of.
+The command sequences come from `tests/differential/fuzz_generator.py`. After each command, a marker
+is published and both streams are read up to it, so a difference points to its command.
 
 ```console
 $ python -m tests.replication.streams --seed 1 --seconds 600
@@ -29,13 +29,13 @@ from tests.differential.fuzz_words import Drawing
 from tests.replication.raw import Command, RawReplica
 from tests.servers import Address, our_server, real_server
 
-# A moment in milliseconds, by itself or as the first part of a stream's ID: it differs by what
-# passes between two calls.
+# A millisecond timestamp, alone or as the first part of a stream ID. It differs between the two
+# servers by the time between their calls.
 _MOMENT = re.compile(rb"(\d{13})(-\d+)?")
 _TOLERANCE_MS = 3000
 _MARKER = b"redislab:marker"
 OPTIONS = (*fuzz.OPTIONS, "--repl-diskless-sync-delay", "0")
-# What writes is drawn from these families of calls.
+# The fuzzer's command families to draw writes from.
 WRITERS = (
     *("strings", "lists", "blocking", "sets", "hashes", "sorted_sets", "geo", "streams", "groups"),
     *("bitmaps", "hyperloglog", "keys", "expiry", "sort", "transactions", "scripts"),
@@ -43,7 +43,7 @@ WRITERS = (
 
 
 class StreamRunner(Runner):
-    """Runs sequences on a real master and on ours, each with a replica that a test reads."""
+    """Runs sequences on a real master and a redislab master, each with a `RawReplica`."""
 
     def __init__(self, real: Address, ours: Address) -> None:
         super().__init__(real, ours)
@@ -51,17 +51,17 @@ class StreamRunner(Runner):
         self.markers = 0
 
     def close(self) -> None:
-        """Close what is open."""
+        """Close all connections."""
         super().close()
         for replica in self.replicas:
             replica.close()
 
     def begin(self, sides: list[Side]) -> _StreamRun:
-        """A sequence of which the streams are compared."""
+        """Start a run that compares the replication streams."""
         return _StreamRun(sides, self)
 
     def streams(self, sides: list[Side]) -> list[list[Command]]:
-        """What either master has sent since this was asked last."""
+        """Return the commands that each master has propagated since the last call."""
         self.markers += 1
         name = b"%d" % self.markers
         for side in sides:
@@ -70,17 +70,17 @@ class StreamRunner(Runner):
 
 
 class _StreamRun(_Run):
-    """One sequence under way."""
+    """The run of one command sequence."""
 
     def run(self, plan: Plan) -> None:
-        """Run it all.
+        """Run the whole plan.
 
         Raises:
-            DiffersError: at the first difference.
+            DiffersError: At the first difference.
         """
         runner = self.runner
         assert isinstance(runner, StreamRunner)
-        runner.streams(self.sides)  # what it took to prepare
+        runner.streams(self.sides)  # discard the setup commands
         for number, atom in enumerate(plan.atoms):
             for step in atom:
                 if step.client in self.waiting:
@@ -96,9 +96,9 @@ class _StreamRun(_Run):
         self.compare_data()
 
     def compare_streams(self, atom: Atom, streams: list[list[Command]]) -> None:
-        """What both masters have sent after some calls."""
+        """Compare what the two masters propagated for a group of commands."""
         by_chance = any(step.mark == "?" and not draws_clock_id(step) for step in atom)
-        # An ID that was made of the clock must be the one that the client was told.
+        # An auto-generated stream ID must match the one that was returned to the client.
         streams = [
             [[ids.get(word, word) for word in command] for command in stream]
             for ids, stream in zip(self.clock_ids, streams, strict=True)
@@ -108,14 +108,14 @@ class _StreamRun(_Run):
 
 
 def same_streams(one: list[Command], other: list[Command], *, by_chance: bool = False) -> bool:
-    """Whether two streams are the same, but for moments; by chance, only the commands' names."""
+    """Return whether two streams match, allowing for timestamps; only names if `is_random`."""
     return len(one) == len(other) and all(
         _same(*pair, by_chance=by_chance) for pair in zip(one, other, strict=True)
     )
 
 
 def _same(one: Command, other: Command, *, by_chance: bool) -> bool:
-    """Whether two commands are the same, but for moments and what chance has decided."""
+    """Return whether two commands match, allowing for timestamps and random results."""
     if len(one) != len(other):
         return False
     if by_chance:
@@ -137,7 +137,7 @@ def _lines(commands: list[Command]) -> str:
 
 
 def writing_plan(seed: int) -> Plan:
-    """A long sequence of a seed, mostly of calls that write."""
+    """Return a long, write-heavy command sequence for a seed."""
     whole = plan(seed, WRITERS)
     random = Random(f"more {seed}")
     drawing = Drawing(random)
@@ -149,7 +149,7 @@ def writing_plan(seed: int) -> Plan:
 
 
 def main() -> None:
-    """Search as the command line says."""
+    """Search for stream differences from the command line."""
     parser = argparse.ArgumentParser(description="Search for differences between streams.")
     parser.add_argument("--seed", type=int, default=1, help="the first seed")
     parser.add_argument("--seconds", type=float, default=60, help="how long")

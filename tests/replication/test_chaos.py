@@ -1,4 +1,4 @@
-"""However links are cut and nodes killed, in the end all nodes of a tree have the same data."""
+"""All nodes of a replication tree converge after any sequence of link cuts and kills."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ def test_nodes_agree_once_the_faults_stop(part: int) -> None:
     reports = [run("sim", seed) for seed in range(part, SEEDS, PARTS)]
     assert not [str(report) for report in reports if not report.agrees]
     assert max(report.settled_s for report in reports) <= SETTLE_S
-    # Faults were felt: links were lost, and found again in both ways.
+    # The faults had an effect: links were lost and recovered by both full and partial resyncs.
     assert sum(report.full for report in reports) > len(reports)
     assert sum(report.partial for report in reports) > len(reports)
 

@@ -1,4 +1,4 @@
-"""What clients of a master and of a replica may do, hear and wait for, as with real ones."""
+"""Client-visible behavior of masters and replicas, compared with real Redis."""
 
 from __future__ import annotations
 
@@ -92,7 +92,7 @@ def test_who_may_read() -> None:
 
 
 def test_keys_whose_time_has_come() -> None:
-    """A replica does not delete them, and acts as if they were gone."""
+    """A replica hides expired keys but does not delete them."""
 
     def scene(on: Stage) -> None:
         on.start("a")
@@ -168,7 +168,8 @@ def test_clients_that_wait_through_a_change_of_roles(role: str, line: str) -> No
             calls = (*calls, "WAIT 1 0")
         waiting = {call: on.wire("a") for call in calls}
         for number, (call, wire) in enumerate(waiting.items(), 1):
-            wire.send(*call.encode().split())  # one after another: who waits first is served first
+            # One at a time, so that they are served in a known order
+            wire.send(*call.encode().split())
             on.until(lambda n=number: on.field("a", "blocked_clients") == str(n), f"no {call}")
         on.call("a", line)
         on.note(on.field("a", "blocked_clients"))
@@ -185,7 +186,7 @@ def test_clients_that_wait_through_a_change_of_roles(role: str, line: str) -> No
 
 
 def test_what_a_replica_hears_and_shows() -> None:
-    """MONITOR, messages and events on a replica."""
+    """Replicated commands reach MONITOR, subscribers and keyspace notifications on a replica."""
 
     def scene(on: Stage) -> None:
         on.start("a")
@@ -276,7 +277,7 @@ def test_failover() -> None:
         on.call("a", "FAILOVER TO 127.0.0.1 @b TIMEOUT 10000")
         on.until(lambda: on.field("b", "role") == "master", "no change of roles")
         on.until_linked("a")
-        on.until_online("a")  # c, which a has let go and which comes back
+        on.until_online("a")  # c reconnects after a disconnected it
         on.note_info("a")
         on.call("a", "SET k 2")
         on.call("b", "SET k 3")
@@ -322,7 +323,7 @@ def test_a_failover_that_does_not_come_about() -> None:
 
 
 def test_pauses() -> None:
-    """A paused replica stands still, and a paused master expires nothing."""
+    """A paused replica does not apply the stream, and a paused master does not expire keys."""
 
     def scene(on: Stage) -> None:
         on.start("a")

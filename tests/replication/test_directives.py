@@ -1,4 +1,4 @@
-"""What the directives of replication change, and what ends a transfer, real servers beside ours."""
+"""Replication directives and aborted transfers, compared with real Redis."""
 
 from __future__ import annotations
 
@@ -19,13 +19,13 @@ from tests.servers import HOST, free_port
 pytestmark = pytest.mark.redis
 
 ENDED = f"{LINK}|terminated|lost|pipe"
-# Who ends tells the log why, and nothing more.
+# On a panic, log only the reason, without a crash report.
 BRIEF = ("--crash-log-enabled", "no", "--crash-memcheck-enabled", "no")
 SLOW_SAVE = ("--rdb-key-save-delay", "10000")
 
 
 def begin_transfer(on: Stage, *options: str) -> None:
-    """Let `b` begin to synchronize with `a`, whose image takes two seconds."""
+    """Start a full sync from `a` to `b`, with a snapshot that takes two seconds."""
     on.start("a", *SLOW_SAVE, *options)
     fill(on, "a", 200)
     on.skip_log("a")
@@ -33,7 +33,7 @@ def begin_transfer(on: Stage, *options: str) -> None:
     on.until(lambda: on.field("a", "rdb_bgsave_in_progress") == "1", "nothing is begun")
 
 
-# -- what ends a transfer --------------------------------------------------------------------------
+# -- aborted transfers -----------------------------------------------------------------------------
 
 
 @pytest.mark.parametrize(("diskless", "save"), [("yes", ""), ("no", "3600 1")])
@@ -48,7 +48,7 @@ def test_flushall_ends_a_transfer(diskless: str, save: str) -> None:
         for field in ("sync_full", "rdb_last_bgsave_status", "rdb_changes_since_last_save"):
             on.note(f"{field} {on.field('a', field)}")
         on.note_log("a", only=ENDED)
-        # Not before: it would be in the image, or not, as the replica is quick.
+        # Only now: earlier, timing would decide whether the write is in the snapshot.
         on.call("a", "SET after 1")
         on.until_even("a", "b")
         for name in "ab":
@@ -59,7 +59,7 @@ def test_flushall_ends_a_transfer(diskless: str, save: str) -> None:
 
 @pytest.mark.parametrize("save", ["", "3600 1"], ids=["no save points", "save points"])
 def test_a_file_that_no_replica_waits_for(save: str) -> None:
-    """It is given up, unless the server wants it for itself."""
+    """The snapshot is aborted unless the server has save points."""
 
     def scene(on: Stage) -> None:
         begin_transfer(on, "--repl-diskless-sync", "no", "--save", save)
@@ -73,7 +73,7 @@ def test_a_file_that_no_replica_waits_for(save: str) -> None:
     compare_both(scene)
 
 
-# -- while a data set is loaded --------------------------------------------------------------------
+# -- while loading ---------------------------------------------------------------------------------
 
 
 def test_what_may_not_be_set_while_a_data_set_is_loaded() -> None:
@@ -100,7 +100,7 @@ def test_what_may_not_be_set_while_a_data_set_is_loaded() -> None:
     compare_both(scene)
 
 
-# -- the data before -------------------------------------------------------------------------------
+# -- the old data set ------------------------------------------------------------------------------
 
 
 def test_what_is_freed_beside_the_commands() -> None:
@@ -126,7 +126,7 @@ def test_what_is_freed_beside_the_commands() -> None:
 
 
 def note_end(on: Stage, *names: str) -> None:
-    """Note which servers are still there, and what they have said."""
+    """Record which servers are still running, and their error log lines."""
     told = ("CRITICAL", "Software Failure", "Guru", "even though")
     time.sleep(0.5)
     for name in names:
@@ -137,7 +137,7 @@ def note_end(on: Stage, *names: str) -> None:
             on.note(f"{name} is gone")
         for line in (on.folder(name) / "log").read_text().splitlines():
             if any(words in line for words in told):
-                # A line of Redis ends with the place in its source.
+                # Redis ends the line with a source location, which is dropped here.
                 on.note(line.partition(" # ")[2].partition(" #")[0])
 
 
@@ -276,7 +276,7 @@ def test_what_is_kept_of_the_stream_counts_what_was_not_handed_on_yet(tmp_path: 
                 "dir": tmp_path,
                 "repl-backlog-size": 16384,
                 "repl-diskless-sync-delay": 0,
-                # For so many microseconds the replica waits for its file, and so for the stream.
+                # In microseconds. Delays the RDB file, so that the stream stays buffered.
                 "rdb-key-save-delay": 60_000_000,
             }
         )
@@ -291,7 +291,7 @@ def test_what_is_kept_of_the_stream_counts_what_was_not_handed_on_yet(tmp_path: 
             master = node.replication.masterside
             for _ in range(10):
                 master.feed_bytes(b"x" * 100_000)
-            await asyncio.sleep(0)  # a busy turn: the next one will hand it on
+            await asyncio.sleep(0)  # a busy iteration, so the flush is deferred to the next one
             master.trim_backlog()
             before = master.buffer_bytes
             master.flush()

@@ -1,4 +1,4 @@
-"""What has reached a replica is not lost with its master, even if it was not looked at yet."""
+"""Data that reached a replica survives its master's death, even if not yet processed."""
 
 import pytest
 import redis

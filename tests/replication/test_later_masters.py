@@ -1,4 +1,4 @@
-"""Our server as a replica of another one than 7.0, where there is one: data and stream arrive."""
+"""A redislab replica of a server other than Redis 7.0 receives its data set and stream."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ LINK_TIMEOUT_S = 60.0
 
 
 def other_server() -> str:
-    """The path of a server: the one that REDISLAB_SERVER names, else a Valkey."""
+    """Return the path of the server named by REDISLAB_SERVER, or else of a Valkey server."""
     for choice in (os.environ.get(CHOICE), "valkey-server", PACKAGED, program("valkey-9.1")):
         if choice:
             with suppress(ProgramMissingError):

@@ -1,4 +1,4 @@
-"""What servers say and log while they replicate is what real ones say and log."""
+"""Replication replies, INFO and log lines, compared with real Redis."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def test_the_log_of_a_change_of_roles() -> None:
         on.start("a")
         on.start("b")
         on.call("a", "SET k 1")
-        on.call("b", "PING")  # who answers has written the lines of its start
+        on.call("b", "PING")  # after a reply, the startup lines are in the log
         on.skip_log("a", "b")
 
         def after(line: str, name: str = "b", *, links: bool = True) -> None:
@@ -165,7 +165,7 @@ def test_what_a_replica_makes_of_a_command_that_fails() -> None:
 
 
 def test_calls_of_a_replica() -> None:
-    """There is no place for an answer on its connection, so one that makes any is let go."""
+    """A replication connection cannot carry replies, so a replica that causes one is dropped."""
 
     def scene(on: Stage) -> None:
         on.start("a")
@@ -214,7 +214,7 @@ def test_who_is_connected() -> None:
         on.call("b", "CLIENT KILL TYPE master")
         on.until(lambda: on.field("a", "sync_partial_ok") == "2", "")
         on.until_linked("b")
-        # In the middle of a transaction it is gone at once, and gets all of it when it is back.
+        # Killed inside a transaction, the replica drops at once and gets all of it on reconnect.
         for line in ("MULTI", "SET k 1", "CLIENT KILL TYPE replica", "SET k 2", "ROLE", "EXEC"):
             on.call("a", line)
         on.until(lambda: on.field("a", "sync_partial_ok") == "3", "")
@@ -295,7 +295,7 @@ def test_requests_for_synchronization_that_make_no_sense() -> None:
 
 
 def test_acknowledgments_that_make_no_sense() -> None:
-    """They are believed, as far as they are numbers, and go up only."""
+    """Any numeric offset is accepted, and the acknowledged offset never decreases."""
 
     def scene(on: Stage) -> None:
         on.start("a")

@@ -1,4 +1,4 @@
-"""A master that lies: the replica drops the link, says why, serves what it has, and tries again."""
+"""With a misbehaving master, a replica drops the link, logs why, keeps its data and retries."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ LOADS = ("disabled", "swapdb")
 
 
 def answers(data: bytes, *, hangs_up: bool = False, for_ever: bytes = b"") -> Script:
-    """A master that answers PSYNC with these bytes."""
+    """Return a master script that answers PSYNC with these bytes."""
 
     async def script(talk: Talk) -> None:
         await talk.hear(b"PSYNC")
@@ -32,7 +32,7 @@ def answers(data: bytes, *, hangs_up: bool = False, for_ever: bytes = b"") -> Sc
 
 
 async def honest(talk: Talk) -> None:
-    """A master that does what it should."""
+    """A master script that follows the protocol."""
     await talk.hear(b"PSYNC")
     talk.offer(GOOD)
     talk.send(b"SELECT", b"0")
@@ -41,7 +41,7 @@ async def honest(talk: Talk) -> None:
         await talk.hear(b"REPLCONF")
 
 
-# What the master says after PSYNC, and what the log of the replica says of that.
+# Invalid replies to PSYNC, each with the text that the replica should log.
 LIES = {
     "no offset": (b"+FULLRESYNC %b\r\n" % ID.encode(), "wrong +FULLRESYNC syntax"),
     "a short id": (b"+FULLRESYNC abc 100\r\n", "wrong +FULLRESYNC syntax"),
@@ -85,7 +85,7 @@ def test_what_is_no_data_set_is_refused(lie: str, load: str) -> None:
         assert not lab.is_linked
         assert lab.replica.get("mine") == b"old"
         assert lab.replica.dbsize() == 1
-        # Again after a second, then after two, four, eight.
+        # Exponential backoff.
         assert [round(pause) for pause in lab.pauses[:4]] == [1, 2, 4, 8]
         assert "temp-" not in " ".join(lab.files(REPLICA))
 
@@ -121,7 +121,7 @@ def test_a_data_set_that_stands_still_is_given_up(load: str) -> None:
         assert len(lab.talks) == 2
         if load == "disabled":
             assert lab.replica.get("mine") == b"old"
-        else:  # what is read at once is being loaded, even where nothing comes
+        else:  # a diskless load is in the loading state even while no data arrives
             with pytest.raises(redis.exceptions.BusyLoadingError):
                 lab.replica.get("mine")
 
@@ -143,7 +143,7 @@ def test_a_wrong_mark_is_no_end(load: str, mark: bytes) -> None:
 
 
 def test_what_never_ends_fills_no_memory() -> None:
-    """Read at once, garbage is found at once; on the disk there is room for so much only."""
+    """A diskless load detects garbage immediately; a load via disk stops when the disk is full."""
     garbage = answers(FULL + b"$EOF:" + MARK + b"\r\n" + GOOD[:9], for_ever=b"\x00" * 60_000)
     with LiarLab(garbage, config={"repl-diskless-load": "swapdb"}) as lab:
         lab.run_for(10)
@@ -161,7 +161,7 @@ def test_what_never_ends_fills_no_memory() -> None:
 
 
 def test_a_name_without_a_file_is_no_data_set() -> None:
-    """What is no RDB file at all is not collected until its end."""
+    """The replica does not wait for the end of a payload that is not an RDB file."""
     endless = answers(FULL + b"$EOF:" + MARK + b"\r\n", for_ever=b"x" * 60_000)
     with LiarLab(endless) as lab:
         lab.run_for(3)
@@ -200,7 +200,7 @@ STREAM_LIES = {
 
 @pytest.mark.parametrize("lie", STREAM_LIES)
 def test_a_stream_that_breaks_the_protocol_is_left(lie: bytes) -> None:
-    """What came whole before it counts, and all data are asked for anew."""
+    """Complete commands before the error are applied, and the replica then asks for a full sync."""
 
     async def script(talk: Talk) -> None:
         await talk.hear(b"PSYNC")
@@ -290,7 +290,7 @@ def test_a_transaction_that_does_not_end_is_not_applied() -> None:
     with LiarLab(script, goes_on) as lab:
         lab.run_for(5)
         assert lab.is_linked
-        # Nor is one in which there is a command that nobody knows.
+        # A transaction with an unknown command is not applied either.
         assert lab.replica.mget("a", "b", "c", "d") == [b"1", None, None, b"1"]
 
 

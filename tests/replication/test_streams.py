@@ -1,4 +1,4 @@
-"""What our master sends to its replicas is what a real one sends, command for command."""
+"""A redislab master propagates the same commands as real Redis."""
 
 from __future__ import annotations
 
@@ -283,7 +283,7 @@ def test_calls_are_sent_on_alike(name: str, runner: StreamRunner) -> None:
 
 
 def test_ids_that_are_made_of_the_clock_are_the_ones_that_were_told(runner: StreamRunner) -> None:
-    """Two servers make different ones; whoever waited is told the same one as the replicas."""
+    """The IDs differ between servers, but blocked clients and replicas must get the same one."""
     add = Step(0, (b"XADD", b"s", b"*", b"f", b"v"), "?")
     group = (b"XREADGROUP", b"GROUP", b"g", b"me", b"BLOCK", b"0", b"STREAMS", b"s", b">")
     prepare = (Step(0, (b"XGROUP", b"CREATE", b"s", b"g", b"$", b"MKSTREAM")),)
@@ -303,7 +303,7 @@ def test_ids_that_are_made_of_the_clock_are_the_ones_that_were_told(runner: Stre
 
 
 def test_what_a_client_waited_for_is_sent_on_alike(runner: StreamRunner) -> None:
-    """Clients that are served by a push, by a transaction, by a script, by a rename."""
+    """Blocked clients are served by a push, a script and SORT ... STORE."""
     waits = (
         b"BLPOP k 0",
         b"BRPOP k other 0",
@@ -344,11 +344,11 @@ def test_restored_values_are_sent_on_alike(runner: StreamRunner) -> None:
         control.call(b"FLUSHALL")
         for words in (
             (b"a", b"0", dump),
-            (b"a", b"0", dump),  # there is one
+            (b"a", b"0", dump),  # the key exists
             (b"a", b"0", dump, b"REPLACE"),
             (b"b", b"100000", dump),
             (b"c", b"99999999999999", dump, b"ABSTTL", b"IDLETIME", b"7"),
-            (b"c", b"1", dump, b"ABSTTL", b"REPLACE"),  # its time has come
+            (b"c", b"1", dump, b"ABSTTL", b"REPLACE"),  # already expired
             (b"d", b"1", dump, b"ABSTTL"),
         ):
             control.call(b"RESTORE", *words)

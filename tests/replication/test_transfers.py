@@ -1,4 +1,4 @@
-"""Ways in which a data set comes to a replica, real servers beside ours."""
+"""The full sync variants (SYNC, disk, diskless, redis-cli), compared with real Redis."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def fill(on: Stage, name: str, keys: int = 100, length: int = 100) -> None:
 
 
 def test_a_master_of_old_knows_only_sync() -> None:
-    """It saves to disk: between real ones the stream now and then does not begin otherwise."""
+    """Uses a disk sync: with real servers, a diskless one sometimes never starts streaming."""
 
     def scene(on: Stage) -> None:
         on.start("a", "--rename-command", "PSYNC", "", "--repl-diskless-sync", "no")
@@ -38,7 +38,7 @@ def test_a_master_of_old_knows_only_sync() -> None:
         on.start_replica("b", "a")
         on.call("a", "SET l 2")
         on.until(lambda: on.ask("b", "EXISTS l").text == b"1", "the stream comes")
-        on.note_info("a", acknowledged=False)  # not after SYNC
+        on.note_info("a", acknowledged=False)  # replicas send no ACKs after SYNC
         on.note_log("b", only=LINK)
         on.ask("a", "CLIENT KILL TYPE replica")
         on.call("a", "SET m 3")
@@ -66,7 +66,7 @@ def test_sync_between_ours_and_real_ones(master: str, replica: str, diskless: st
 
 
 def test_a_replica_of_old_has_replicas_of_its_own() -> None:
-    """They know the stream by a name that the replica gives it, since its master does not."""
+    """The replica generates the replication ID for them, because its master provides none."""
     with ExitStack() as stack:
         old = stack.enter_context(real_server(*QUIET, "--rename-command", "PSYNC", ""))
         middle = stack.enter_context(our_server(*QUIET, "--replicaof", f"{HOST} {old.port}"))
@@ -89,7 +89,7 @@ def test_a_replica_of_old_says_only_sync() -> None:
             on.call("a", "SET k 2")
             on.note(f"{replica.until([b'SET', b'k', b'2'])}")
             on.note_log("a")
-            time.sleep(3.5)  # it never acknowledges, and is kept
+            time.sleep(3.5)  # it never sends an ACK, but is not timed out
             on.note(on.field("a", "slave0").partition(",lag=")[0])
             replica.say(b"SYNC")
             on.call("a", "SET k 3")
@@ -108,7 +108,7 @@ def test_replicas_that_come_while_a_data_set_is_saved() -> None:
         on.start("a", "--repl-diskless-sync", "no", "--rdb-key-save-delay", "10000")
         fill(on, "a")
         on.skip_log("a")
-        for name in "bc":  # before the save, which is over sooner than a program may start
+        for name in "bc":  # start them first, since the save can be shorter than a startup
             on.start(name)
         for name in "bc":
             on.call(name, f"REPLICAOF {HOST} @a")

@@ -1,4 +1,4 @@
-"""A Sentinel on a desk: its state and a host that only takes notes, for what needs no loop."""
+"""A fake `SentinelHost` with a Sentinel state, for tests that need no event loop."""
 
 import random
 
@@ -14,13 +14,13 @@ MASTER = Address("10.0.0.1", 6379)
 
 
 class Desk:
-    """A `SentinelHost` that keeps what it is told.
+    """A `SentinelHost` that records all calls.
 
     Attributes:
-        lines: of the log, from the sign of the level on.
-        published: (channel, message) pairs.
-        saved: how often the configuration was written.
-        ran: the programs that were started.
+        lines: The log lines, starting at the level marker.
+        published: The (channel, message) pairs that were published.
+        saved: The number of times that the configuration was written.
+        started_scripts: The arguments and exit callback of each started script.
     """
 
     loop = None
@@ -75,7 +75,7 @@ class Desk:
         return [channel for channel, _ in self.published]
 
     def master(self, *, name="mymaster", address=MASTER, quorum=2, replicas=2, peers=2, **fields):
-        """A master that is up, with replicas and other Sentinels that are."""
+        """Add a healthy master with healthy replicas and other Sentinels."""
         master = add_master(self.state, name, address, quorum, self.now)
         for number in range(replicas):
             replica = add_replica(self.state, master, Address("10.0.1.1", 6380 + number), self.now)

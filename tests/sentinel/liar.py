@@ -1,4 +1,4 @@
-"""A program in a simulation that answers as a test wants it to."""
+"""A fake server for simulations, whose replies the test controls."""
 
 import asyncio
 
@@ -8,7 +8,7 @@ from redislab.worlds.sim.world import SimWorld
 
 
 class Liar:
-    """A server that answers every command with what a function makes of its words."""
+    """A server that answers each command with the result of a function; None disconnects."""
 
     def __init__(self, answer, port):
         self.answer, self.port = answer, port
@@ -43,7 +43,7 @@ class _Session(asyncio.Protocol):
 
 
 def world_with(liars, seed=1):
-    """A simulation in which some names are liars: {name: Liar}."""
+    """Return a simulation in which the named nodes are fake servers: {name: FakeServer}."""
 
     def make(file, environment):
         if environment.name in liars:
@@ -55,7 +55,7 @@ def world_with(liars, seed=1):
 
 
 def honest(words):
-    """What a master without replicas would answer, as far as a Sentinel can tell."""
+    """Return the reply of a healthy master without replicas to a Sentinel's command."""
     name = words[0].upper()
     if name == b"PING":
         return b"+PONG\r\n"

@@ -1,4 +1,4 @@
-"""Sentinels as programs of their own, the real one and ours, and the servers they watch."""
+"""Run Sentinels, real or redislab, and their monitored servers as processes."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ OUR_SERVER = (sys.executable, "-m", "redislab", "server")
 
 
 def real_sentinel() -> tuple[str, ...]:
-    """The words that start the real redis-sentinel."""
+    """Return the command that starts the real redis-sentinel."""
     program = shutil.which("redis-sentinel")
     if program is None:
         pytest.skip("redis-sentinel is not installed (Debian package redis-sentinel)")
@@ -27,7 +27,7 @@ def real_sentinel() -> tuple[str, ...]:
 
 
 def real_program() -> tuple[str, ...]:
-    """The words that start the real redis-server."""
+    """Return the command that starts the real redis-server."""
     program = shutil.which("redis-server")
     if program is None:
         pytest.skip("redis-server is not installed (Debian package redis-server)")
@@ -36,7 +36,7 @@ def real_program() -> tuple[str, ...]:
 
 @dataclass(frozen=True)
 class Sentinel(Address):
-    """A Sentinel that runs, and its configuration file."""
+    """A running Sentinel process and its configuration file."""
 
     file: Path = Path()
 
@@ -45,12 +45,12 @@ class Sentinel(Address):
 def sentinel(
     program: tuple[str, ...], text: str = "", *, file: Path | None = None
 ) -> Iterator[Sentinel]:
-    """Run a Sentinel with a configuration until the block ends.
+    """Run a Sentinel with a configuration for the duration of the block.
 
     Args:
-        program: the words that start it, before the name of the file.
-        text: of the file, but for its port, which is put in front.
-        file: where the file is to be; one that is there is taken as it is, and has to name a port.
+        program: The command that starts it, without the file name.
+        text: The file's contents; a `port` line is prepended.
+        file: The file's path; an existing file is used as is and must have a `port` line.
     """
     with tempfile.TemporaryDirectory(prefix="redislab-sentinel-") as folder:
         path = file or Path(folder) / "sentinel.conf"
@@ -67,7 +67,7 @@ def sentinel(
 
 @contextlib.contextmanager
 def server(program: tuple[str, ...], *options: str, port: int = 0) -> Iterator[Address]:
-    """Run a server until the block ends; it saves nothing."""
+    """Run a server without persistence for the duration of the block."""
     port = port or free_port()
     with started([*program, "--port", str(port), "--save", "", *options], port) as address:
         yield address

@@ -1,4 +1,4 @@
-"""Fault schedules: plain data, checks that see what they forbid, and labs that come through."""
+"""Sentinel chaos testing: schedules, invariant checks, complete runs and the command line."""
 
 import json
 import random
@@ -155,7 +155,7 @@ def test_an_epoch_that_goes_back_is_seen(what):
 
 
 def test_a_vote_that_could_not_be_asked_for_is_no_step_back():
-    """A real Sentinel has gone on to another master between two questions."""
+    """A real Sentinel can switch to another master between two queries."""
     checks = Checks()
     sight = Sight("one", -1, 5, 5, A, "127.0.0.1:6379")
     for epoch, leader in ((-1, ""), (5, A), (-1, ""), (-1, ""), (5, A), (6, B)):
@@ -188,7 +188,7 @@ def test_a_leader_that_is_overtaken_is_only_noted():
     checks.look(1.0, [leading])
     checks.look(2.0, [other, replace(leading, config_epoch=6)])
     checks.look(3.0, [replace(leading, config_epoch=6, leads=False)])
-    # Whoever hears of it names it as well.
+    # A Sentinel that receives this configuration reports it too.
     checks.look(4.0, [replace(other, name="three", master="127.0.0.1:6380")])
     assert not checks.failures
     (note,) = checks.notes
@@ -206,7 +206,7 @@ def test_a_leader_takes_over_a_later_epoch_of_its_old_master_and_goes_on(world):
     with SentinelLab(world=world, seed=7, sentinels=1, quorum=1, **patient) as lab:
         first, second, third = lab.servers
         lab.pause(third)
-        lab.run_for(6)  # it is not fit any more
+        lab.run_for(6)  # until it is no longer eligible
         lab.failover()
         lab.wait_until(lambda now: now.sentinels[0].failover == "reconf_slaves", timeout=30)
         hello = f"127.0.0.1,26399,{B},9,{lab.service},{first.host},{first.port},9"
@@ -237,7 +237,7 @@ def test_a_sentinel_does_not_write_an_epoch_alone_into_its_file(world):
         first, _ = lab.servers
         hello = f"127.0.0.1,26399,{B},0,{lab.service},{first.host},{first.port},"
         client = lab.sentinel_client()
-        client.publish("__sentinel__:hello", hello + "0")  # it gets to know who says so
+        client.publish("__sentinel__:hello", hello + "0")  # registers the sender
         client.publish("__sentinel__:hello", hello + "9")
         assert lab.snapshot().sentinels[0].config_epoch == 9
         lab.kill("sentinel-1")
@@ -277,7 +277,7 @@ def test_a_replica_that_was_not_fit_is_seen(changes, wrong):
     assert [failure.what for failure in checks.failures] == [expected]
 
 
-# -- labs that come through ------------------------------------------------------------------------
+# -- complete runs ---------------------------------------------------------------------------------
 
 
 @pytest.mark.slow
@@ -417,7 +417,7 @@ def test_the_same_schedule_on_real_programs_comes_out_alike(tmp_path, capsys):
         assert report["failovers"] >= 1
         reasons = {each["reason"] for each in report["lost"]}
         assert reasons <= {"asynchronous replication", "split brain"}
-        # A failover takes a second to notice and another to do; all were refused meanwhile.
+        # A failover takes about a second to detect and another to perform; writes fail meanwhile.
         assert 0.5 < report["acknowledged"] / report["writes"] < 0.99
 
 

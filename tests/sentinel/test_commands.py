@@ -1,6 +1,6 @@
-"""The commands of a Sentinel: ours and the real one, call by call (`calls/*.txt`).
+"""Sentinel commands, compared with real Redis call by call (`calls/*.txt`).
 
-The notation of the calls is told in `tests/differential/harness.py`.
+`tests/differential/harness.py` describes the notation.
 """
 
 from __future__ import annotations
@@ -62,7 +62,7 @@ def test_documentation_has_the_structure_of_redis_and_words_of_its_own(
 
 
 def forms(reply: Reply) -> list[bytes]:
-    """The lines of a HELP that are no explanations."""
+    """Return the syntax lines of a HELP reply, without the descriptions."""
     return [
         item.text or b""
         for item in reply.items or ()

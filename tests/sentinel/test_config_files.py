@@ -1,4 +1,4 @@
-"""sentinel.conf and the command line against the real redis-sentinel: what is refused, and how."""
+"""Errors in sentinel.conf and on the command line, compared with the real redis-sentinel."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ pytestmark = pytest.mark.redis
 MASTER = "sentinel monitor m 127.0.0.1 1 2"
 NAME = "sentinel.conf"
 
-# What follows a line that keeps a Sentinel with a good file from listening.
+# File contents that follow a `port 0` line, so that even a valid file makes the Sentinel exit.
 FILES = [
     MASTER,
     f"{MASTER}\n{MASTER}",
@@ -133,13 +133,13 @@ OTHER = "sentinel nosuch\n"
 
 
 def their_start(folder: Path, argv: list[str]) -> tuple[int, str, str]:
-    """Run redis-sentinel where it will not listen: exit code, standard error and log."""
+    """Run redis-sentinel until it exits, and return its exit code, stderr and log."""
     done = subprocess.run([*real_sentinel(), *argv], cwd=folder, capture_output=True, check=False)
     return done.returncode, to_text(done.stderr), to_text(done.stdout)
 
 
 def our_start(folder: Path, argv: list[str]) -> StartupExit | SentinelConfig:
-    """What our reading of a configuration comes to."""
+    """Return the parsed configuration, or the exception that parsing raised."""
     try:
         return SentinelConfig.from_args(argv, directory=str(folder))
     except StartupExit as end:
@@ -147,7 +147,7 @@ def our_start(folder: Path, argv: list[str]) -> StartupExit | SentinelConfig:
 
 
 def compare(folder: Path, text: str, options: list[str]) -> None:
-    """Hold the start of both against each other."""
+    """Assert that redis-sentinel and redislab handle a configuration the same way."""
     theirs, mine = folder / "theirs", folder / "mine"
     for place in (theirs, mine):
         place.mkdir()
@@ -169,7 +169,7 @@ def compare(folder: Path, text: str, options: list[str]) -> None:
         notes = end.log.splitlines()
     for line in notes:
         assert line.replace(str(mine), str(theirs)) in log
-    if "resolve-hostnames yes" not in text:  # else we look names up later, when we connect
+    if "resolve-hostnames yes" not in text:  # otherwise redislab resolves names on connect
         assert log.count("Failed to resolve") == len([n for n in notes if "to resolve" in n])
 
 
@@ -196,7 +196,7 @@ def test_options_are_lines_after_those_of_the_file(options: list[str], tmp_path:
 
 
 def ends(program: tuple[str, ...], folder: Path, argv: list[str]) -> tuple[int, list[str], str]:
-    """Run a Sentinel that ends at once: its exit code, its log without times, standard error."""
+    """Run a Sentinel that exits at once; return its exit code, normalized log and stderr."""
     done = subprocess.run(
         [*program, *argv],
         cwd=folder,

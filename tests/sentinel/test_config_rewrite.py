@@ -1,8 +1,7 @@
-"""How sentinel.conf is rewritten: the file of the real redis-sentinel and ours, after the same.
+"""The rewritten sentinel.conf, compared with that of the real redis-sentinel.
 
-Both are started one after the other on the same file at the same place, so that what they write is
-equal. What Redis appends or has several of comes in the order of a hash table there: those lines
-are compared sorted.
+Both run in turn on the same file at the same path, so their output should be equal. Redis orders
+appended and repeated lines by a hash table, so those lines are compared sorted.
 """
 
 from __future__ import annotations
@@ -104,14 +103,14 @@ CALLS: dict[str, tuple[str, list[str]]] = {
 
 
 def masked(text: bytes) -> tuple[list[bytes], list[bytes], list[bytes]]:
-    """A file's lines by what they are about, in order; all lines, sorted; those added, sorted."""
+    """Return a file's directive names in order, its lines sorted, and its added lines sorted."""
     text = re.sub(rb"(?m)^(sentinel myid|dir) .*", rb"\1", text)
     lines = text.split(b"\n")
     at = lines.index(SIGNATURE) if SIGNATURE in lines else len(lines)
     what = [about(line) for line in lines[:at]]
     if sum(line.startswith(b"sentinel monitor ") for line in lines) > 1:
-        # Which of two masters takes the lines that are there, and whose are added, is up to the
-        # order of Redis's table, and that to a seed it draws at its start.
+        # Which of two masters reuses the existing lines depends on the order of Redis's hash table,
+        # which is seeded randomly at startup.
         return what, sorted(lines), []
     return what, sorted(lines[:at]), sorted(lines[at:])
 
@@ -128,7 +127,7 @@ def about(line: bytes) -> bytes:
 def histories(
     folder: Path, text: str, work: Callable[[Sentinel], list[bytes]]
 ) -> tuple[list[bytes], list[bytes]]:
-    """What the real Sentinel and ours make of a file while the same is done to them."""
+    """Run the same actions on the real Sentinel and on redislab's, and return both results."""
     file = folder / "sentinel.conf"
     content = f"port {free_port()}\n{text}"
     found = []
@@ -158,13 +157,13 @@ def test_the_file_is_that_of_redis_after_every_call(case: str, tmp_path: Path) -
 
 
 def settled(file: Path) -> bytes:
-    """A file, once a Sentinel that starts has written its id into it."""
+    """Return the file's contents once the starting Sentinel has written its ID to it."""
     until(lambda: b"sentinel myid" in file.read_bytes())
     return file.read_bytes()
 
 
 def described(wire: Wire, *call: bytes) -> list[dict[bytes, bytes]]:
-    """The instances that a call describes."""
+    """Return the instances in a SENTINEL subcommand's reply, as dictionaries."""
     found = []
     for item in wire.call(b"SENTINEL", *call).items or ():
         words = [each.text or b"" for each in item.items or ()]

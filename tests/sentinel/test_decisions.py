@@ -1,4 +1,4 @@
-"""Who is down, who leads, who is promoted: each decision over plain state, without any loop."""
+"""Unit tests of failure detection, leader election and replica selection over plain state."""
 
 import pytest
 
@@ -10,7 +10,7 @@ from tests.sentinel.desk import MASTER, NOW, OWN_ID, Desk
 TIMING = Timing()
 A, B, C = "b" * 40, "c" * 40, "d" * 40
 
-# -- down ------------------------------------------------------------------------------------------
+# -- failure detection -----------------------------------------------------------------------------
 
 SUBJECTIVELY = [
     ("it answers", {}, {}, False),
@@ -135,10 +135,10 @@ def test_pubsub_is_stale_when_hellos_do_not_come_back():
     ("voted", "current", "asked", "expected"),
     [
         (0, 0, 1, True),
-        (1, 1, 1, False),  # given in this epoch
+        (1, 1, 1, False),  # already voted in this epoch
         (1, 1, 2, True),
-        (2, 2, 1, False),  # an epoch of the past
-        (0, 2, 1, False),  # a greater one was heard of
+        (2, 2, 1, False),  # a past epoch
+        (0, 2, 1, False),  # a higher epoch is known
         (0, 1, 1, True),
     ],
 )
@@ -157,7 +157,7 @@ def test_whoever_asks_first_has_the_vote():
     assert desk.events == ["+new-epoch", "+vote-for-leader"] * 2
     assert desk.published[1] == ("+vote-for-leader", f"{A} 1")
     assert desk.saved == 4
-    # Having voted for another, it leaves it the time to do it.
+    # After voting for another Sentinel, this one delays its own attempt.
     assert NOW <= master.failover_start < NOW + 1000
 
 
@@ -168,15 +168,15 @@ def test_a_vote_for_oneself_delays_nothing():
     assert master.failover_start == 0
 
 
-# Votes of others, own vote of before (None: not cast yet), voters, quorum, and who leads.
+# The others' votes, our earlier vote (None if not cast), voters, quorum, and the expected leader.
 ELECTIONS = [
     ([], None, 1, 1, OWN_ID),
     ([], None, 3, 2, ""),
     ([OWN_ID], None, 3, 2, OWN_ID),
     ([OWN_ID], None, 3, 3, ""),  # a majority, and less than the quorum
     ([OWN_ID, OWN_ID], None, 3, 3, OWN_ID),
-    ([A], None, 3, 2, A),  # our vote goes to whoever has most
-    ([A, B], None, 4, 2, ""),  # and of two with one vote each to the first: 2 of 4
+    ([A], None, 3, 2, A),  # our vote goes to the front-runner
+    ([A, B], None, 4, 2, ""),  # on a tie, to the first: 2 of 4
     ([A, B, A], None, 4, 2, A),
     ([B, A, A], None, 4, 2, A),
     ([A], OWN_ID, 3, 2, ""),
@@ -232,7 +232,7 @@ def test_who_makes_no_sense_gets_no_vote(epoch, candidate):
     assert len(desk.lines) == 1
 
 
-# -- which replica ---------------------------------------------------------------------------------
+# -- replica selection -----------------------------------------------------------------------------
 
 UNFIT = [
     ("it is down", {"s_down": True}),
@@ -283,14 +283,14 @@ def test_of_a_master_that_is_down_more_is_known_and_more_forgiven():
     assert choosing.unfit(replica, NOW, TIMING) == "its link to its master was down for too long"
 
 
-# Priority, offset and run id of each; the last of them is the best.
+# The priority, offset and run ID of each replica; the last one is the best.
 RANKS = [
     [(100, 5, "a"), (99, 0, "b")],  # the smaller priority, whatever the offset
     [(100, 5, "a"), (-1, 0, "b")],
     [(100, 5, "a"), (100, 6, "b")],  # the greater offset, whatever the run id
     [(100, 5, "b"), (100, 5, "a")],  # the smaller run id
-    [(100, 5, "B"), (100, 5, "a")],  # in whatever case
-    [(100, 5, ""), (100, 5, "f")],  # one that is known
+    [(100, 5, "B"), (100, 5, "a")],  # case-insensitively
+    [(100, 5, ""), (100, 5, "f")],  # a known run ID first
     [(100, 5, "b"), (100, 5, "c"), (50, 1, "b"), (50, 1, ""), (50, 2, "z")],
 ]
 

@@ -1,4 +1,4 @@
-"""A failover, as a table and in a simulation: every way of the table, with its lines in order."""
+"""Sentinel failover: the state table, and simulated runs of its transitions and events."""
 
 import itertools
 
@@ -10,7 +10,7 @@ from redislab.sentinel.model import FailoverState, Reconf
 from tests.sentinel.desk import Desk
 from tests.sentinel.town import MASTER, Town
 
-# What a real Sentinel that leads tells, in its order.
+# The events of a real Sentinel that leads a failover, in order.
 LEADER = [
     "+sdown",
     "+odown",
@@ -216,7 +216,7 @@ def test_a_replica_that_cannot_follow_ends_the_failover_by_time():
         town.wait_for(first, "+promoted-slave", 5)
         promoted = f"redis-{town.address(first)[1]}"
         other = next(each.name for each in town.replicas if each.name != promoted)
-        # It is told to follow the new master, and cannot reach it.
+        # The replica is reconfigured but cannot reach the new master.
         town.world.cut(promoted, other)
         town.wait_for(first, "+switch-master", 40)
         events = town.events(first, since="+slave-reconf-sent")
@@ -229,7 +229,7 @@ def test_a_replica_that_cannot_follow_ends_the_failover_by_time():
 
 
 def test_a_replica_that_does_not_hear_is_given_up_after_ten_seconds():
-    # With one place, and that one taken, nobody looks at how long it has been.
+    # With `parallel-syncs 1` and that slot in use, this timeout would never be checked.
     settings = {"failover_timeout": 30_000, "down_after_milliseconds": 60_000, "parallel_syncs": 2}
     with Town(**settings) as town:
         town.world.run_for(12)
@@ -282,7 +282,7 @@ def test_simulated_failures(point):
         *_, event, crash = town.log(dead).splitlines()
         assert {"election": "+elected-leader", "promotion": "+promoted-slave"}[point] in event
         assert crash.endswith("# Sentinel CRASH because of SENTINEL simulate-failure")
-        # The others finish it: with the master that was promoted, or one that they promote.
+        # The others complete the failover, with the already promoted replica or another one.
         rest = [each for each in town.sentinels if each is not dead]
         for each in rest:
             town.ask(each, "SENTINEL", "SIMULATE-FAILURE", "HELP")

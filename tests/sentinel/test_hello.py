@@ -1,4 +1,4 @@
-"""What a Sentinel makes of hellos: of new Sentinels, new addresses, new configurations, garbage."""
+"""Hello processing: new Sentinels, changed addresses, newer configurations and invalid input."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""What a Sentinel reads in an INFO, true or not, and what it makes of it."""
+"""A Sentinel's parsing and processing of valid and invalid INFO replies."""
 
 import pytest
 
@@ -46,7 +46,7 @@ def test_a_master_has_no_master_whatever_it_says():
     assert (report.role, report.master_host, report.offset) == (Role.MASTER, None, None)
 
 
-# Lines, and what is read in them.
+# An INFO line, the report field that it sets, and the parsed value.
 NUMBERS = [
     ("slave_repl_offset:-5", "offset", 0),
     ("slave_repl_offset:99999999999999999999999999", "offset", 2**63 - 1),
@@ -142,7 +142,7 @@ def test_a_role_that_changes_is_told_once():
         info.take(desk.watch, replica, text)
     who = "slave 10.0.1.1:6380 10.0.1.1 6380 @ mymaster 10.0.0.1 6379 new reported role is"
     assert desk.published == [("-role-change", f"{who} master"), ("+role-change", f"{who} slave")]
-    # The log has it only at the level verbose.
+    # It is logged only at the verbose level.
     assert [line[0] for line in desk.lines] == ["-", "-"]
     assert replica.role_reported_time == replica.conf_changed == NOW + 5
 
@@ -156,7 +156,7 @@ def test_a_master_that_calls_itself_a_replica_is_not_believed_at_once():
 
 
 def test_an_info_says_master_and_nobody_is_promoted():
-    """Only the replica that was told to be a master ends the wait for it."""
+    """Another replica that reports the master role does not end the wait."""
     desk = Desk()
     master = desk.master(state=FailoverState.WAIT_PROMOTION, failover_epoch=3)
     first, second = master.replicas.values()

@@ -1,4 +1,4 @@
-"""One life of a master, seen by a real Sentinel and by ours: the same events in the same order."""
+"""A real Sentinel and redislab's emit the same events, in the same order, for one scenario."""
 
 import itertools
 import re
@@ -19,7 +19,7 @@ _ID = re.compile(r"\b[0-9a-f]{40}\b")
 
 
 class Ear:
-    """Who listens to all events of a Sentinel."""
+    """A subscriber to all events of a Sentinel."""
 
     def __init__(self, town):
         self.town = town
@@ -31,7 +31,7 @@ class Ear:
         self.pubsub.psubscribe("*")
 
     def until(self, *wanted):
-        """Listen until these events have come, after what came before."""
+        """Collect events until new ones with all these prefixes have arrived."""
         missing = list(wanted)
         for _ in range(300):
             message = self.pubsub.get_message(timeout=0.1)
@@ -48,7 +48,7 @@ class Ear:
         raise AssertionError((missing, self.heard))
 
     def told(self):
-        """All lines; what is told of several instances in a row is in no order of its own."""
+        """Return all events, sorting each run of the same event, whose order is arbitrary."""
         return [
             line
             for _, lines in itertools.groupby(self.heard, key=lambda line: line.split()[0])
@@ -57,7 +57,7 @@ class Ear:
 
 
 def life(is_real):
-    """What a Sentinel tells of replicas that die and come back, of failovers and of commands."""
+    """Return a Sentinel's events for replica restarts, failovers and admin commands."""
     with Town(
         world=LiveWorld(),
         config={"repl-diskless-sync-delay": "0"},

@@ -1,4 +1,4 @@
-"""The connections of a Sentinel: who it says it is, how it logs in, and what it makes of liars."""
+"""A Sentinel's connections: client names, authentication, hostnames and misbehaving peers."""
 
 import re
 
@@ -76,14 +76,14 @@ def test_a_wrong_password_is_logged_and_changes_no_mind():
         assert town.address(town.sentinels[2])[1] == PORT
         for each in town.sentinels[:2]:
             assert "sdown" not in town.log(each)
-        # With the right one it is all right again.
+        # The correct password clears SDOWN.
         town.ask(town.sentinels[2], "SENTINEL", "SET", "mymaster", "auth-pass", "secret")
         town.world.run_for(5)
         assert "-sdown master" in town.log(town.sentinels[2])
 
 
 def test_a_failover_with_renamed_commands():
-    # A replica says PING to its master itself, so that name stays.
+    # PING is not renamed, because replicas send it to their master themselves.
     names = ("config", "slaveof", "multi", "exec", "client", "publish", "info", "subscribe")
     renamed = tuple(f"{name} x-{name}" for name in names)
     lines = tuple(f"rename-command mymaster {each}" for each in renamed)
@@ -153,13 +153,13 @@ def test_a_connection_that_has_fallen_silent_is_made_anew():
             for each in town.world.journal.messages
             if each.kind == "open" and each.target == MASTER and each.sent > since
         ]
-        # Pub/Sub after six seconds without our own hellos, the other after half of down-after.
+        # Pub/Sub after six seconds without our own hellos, commands after half of down-after.
         assert len(opened) == 2
         assert 3 < opened[0] < 7
         assert 14 < opened[1] < 17
 
 
-# -- liars -----------------------------------------------------------------------------------------
+# -- misbehaving peers -----------------------------------------------------------------------------
 
 ANSWERS = {
     "HTTP": b"HTTP/1.1 400 Bad Request\r\n\r\n",
@@ -184,7 +184,7 @@ def test_garbage_ends_the_connection_and_nothing_else(command, answer):
         log = town.log(town.sentinels[0])
         assert town.ask(town.sentinels[0], "PING") == b"PONG"
         assert log.count("sends ") <= 2
-        # It is called again and again, once a second on each connection.
+        # The Sentinel keeps reconnecting, once per second for each connection.
         calls = sum(words[0] == b"CLIENT" for words in liar.heard)
         assert 10 <= calls <= 22
         is_silent = command in {b"PING", b"CLIENT"} and not str(answer).startswith("b'+PONG")
@@ -221,7 +221,7 @@ def test_a_vote_that_makes_no_sense_does_not_count(vote):
         assert [words[1] for words in liar.heard if words[0] == b"SENTINEL"]
         assert "+sdown master" in log
         assert "+odown" not in log
-        assert log.count(f"sentinel {PEER}") == 2  # that it is new, and what is wrong with it
+        assert log.count(f"sentinel {PEER}") == 2  # its discovery and the warning
         assert town.shown(first, "SENTINELS")[0]["voted-leader"] == "?"
 
 

@@ -1,6 +1,6 @@
-"""The real Sentinel and ours in one quorum over the same servers: both tell of them alike.
+"""A real Sentinel and redislab's, in one quorum, report the same about their servers.
 
-What must differ is masked: times, and who the other Sentinel is.
+Values that must differ are masked: times, and the identity of the other Sentinel.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ from tests.servers import HOST, Address, Wire
 
 pytestmark = pytest.mark.redis
 
-# Fields that tell of a moment; that they are numbers is what can be compared.
+# Time-dependent fields; the test only checks that they are numbers.
 TIMES = frozenset(
     {
         b"last-ping-sent",
@@ -49,7 +49,7 @@ OF_THE_OTHER = frozenset({b"name", b"port", b"runid"})
 
 @dataclass(frozen=True)
 class Quorum:
-    """Servers, and the two Sentinels that watch their master."""
+    """The servers and the two Sentinels that monitor their master."""
 
     servers: tuple[Address, ...]
     real: Sentinel
@@ -58,7 +58,7 @@ class Quorum:
 
 @pytest.fixture(scope="module")
 def quorum() -> Iterator[Quorum]:
-    """A real master, a replica of each make, and a Sentinel of each make."""
+    """Start a real master, plus one replica and one Sentinel of each implementation."""
     with contextlib.ExitStack() as stack:
         quick = ("--repl-diskless-sync-delay", "0")
         master = stack.enter_context(server(real_program(), *quick))
@@ -91,7 +91,7 @@ def ask(wire: Wire, call: str) -> tuple[Reply, ...]:
 
 
 def described(reply: Reply) -> object:
-    """An instance as its fields in order, with what must differ masked."""
+    """Return an instance's fields in order, masking those that must differ."""
     items = reply.items or ()
     pairs = [(k.text or b"", v.text or b"") for k, v in zip(items[::2], items[1::2], strict=True)]
     is_sentinel = (b"flags", b"sentinel") in pairs
@@ -198,7 +198,7 @@ def ask_master(wire: Wire) -> dict[bytes, bytes]:
 
 
 def test_a_file_that_cannot_be_written_is_told_of(tmp_path: Path) -> None:
-    """The directory of the file goes away; root may write everything else."""
+    """Removes the file's directory, because permissions do not stop root from writing."""
     replies, logs = [], []
     for name, program in (("real", real_sentinel()), ("ours", OUR_SENTINEL)):
         home, log = tmp_path / name, tmp_path / f"{name}.log"

@@ -1,4 +1,4 @@
-"""Ours and real ones in one quorum: each watches, asks, elects and follows the other."""
+"""Failovers in a mixed quorum of real and redislab Sentinels and servers."""
 
 import shutil
 
@@ -14,7 +14,7 @@ pytestmark = [
     pytest.mark.skipif(not shutil.which("redis-sentinel"), reason="no redis-sentinel here"),
 ]
 
-# Which servers and which Sentinels are real ones, and which Sentinel leads.
+# The indexes of the real servers, of the real Sentinels, and of the leading Sentinel.
 CASES = {
     "ours watch real servers": ((0, 1, 2), (), 0),
     "a real one leads, over servers of ours": ((), (0, 1), 0),
@@ -26,8 +26,8 @@ CASES = {
     ("real_servers", "real_sentinels", "leads"), CASES.values(), ids=CASES.keys()
 )
 def test_a_failover_in_mixed_company(real_servers, real_sentinels, leads):
-    # With one second a Sentinel may take the new master for down before it has called it at all:
-    # it calls nobody twice within a second, and has just called the old one at that name.
+    # With one second, a Sentinel may mark the new master down before connecting to it: it
+    # reconnects at most once per second, and it has just tried the old master under the same name.
     settings = {"down_after_milliseconds": 2000, "failover_timeout": 10_000}
     with Town(
         world=LiveWorld(),

@@ -1,4 +1,4 @@
-"""A Sentinel as a node in simulated time: what it remembers, and what its settings change."""
+"""A simulated Sentinel node: persistence of its state, and the effect of its settings."""
 
 import errno
 
@@ -18,7 +18,7 @@ def file_of(town, sentinel):
 
 
 def test_what_it_knows_survives_a_power_failure_at_any_moment():
-    """The file on the medium is always the last one that was written, however much is lost."""
+    """The file on disk is always the last one written, even if all unsynced data is lost."""
     for moment in range(8):
         with Town(seed=moment, down_after_milliseconds=1000, failover_timeout=10000) as town:
             town.world.run_for(12)
@@ -53,7 +53,7 @@ def test_a_vote_is_on_the_medium_before_it_is_told():
         town.world.power_off(sentinel.name, kept=0.0)
         town.world.restart(sentinel.name)
         town._clients.pop(sentinel.name)
-        # Who got it is not kept; that nobody else gets it is what counts.
+        # The candidate is not persisted; what matters is that no other one gets the vote.
         assert town.ask(sentinel, *call, 7, "c" * 40) == [0, b"*", 7]
         assert "+vote-for-leader " + "c" * 40 not in town.log(sentinel)
 

@@ -1,4 +1,4 @@
-"""`redislab sentinel` as a program: its log, its files, its signals, its help."""
+"""The `redislab sentinel` process: its log, files, signals and help text."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ WAIT_S = 20.0 * PATIENCE
 
 
 def life(program: tuple[str, ...], folder: Path, end: str) -> tuple[int, list[str], bool]:
-    """Run a Sentinel to its end: the exit code, its log without what differs, its pid file."""
+    """Run and stop a Sentinel; return its exit code, its log and whether the pid file is left."""
     folder.mkdir()
     file, log, pid = folder / "sentinel.conf", folder / "s.log", folder / "s.pid"
     port = free_port()
@@ -31,7 +31,7 @@ def life(program: tuple[str, ...], folder: Path, end: str) -> tuple[int, list[st
     with sentinel(program, file=file) as address:
         until(lambda: "+monitor" in log.read_text())
         assert pid.read_text() == f"{address.process.pid}\n"
-        # As when the terminal is closed that it was started from.
+        # As if its terminal had been closed.
         address.process.send_signal(signal.SIGHUP)
         if end == "SHUTDOWN":
             with contextlib.suppress(ConnectionError), Wire(address) as wire:
@@ -89,7 +89,7 @@ def test_the_configuration_in_its_help_is_one(tmp_path: Path) -> None:
 
 @pytest.mark.redis
 def test_scripts_are_run_and_what_they_end_with_is_told(tmp_path: Path) -> None:
-    """A failing, an impossible and a good one, in the words of Redis."""
+    """Covers a failing script, one that cannot be executed, and a successful one."""
     told = []
     for name, program in (("real", real_sentinel()), ("ours", OUR_SENTINEL)):
         folder = tmp_path / name

@@ -1,4 +1,4 @@
-"""Replies of whom a Sentinel watches: in any pieces, and nothing beyond what it has asked for."""
+"""The Sentinel's reply parser: arbitrary chunking, invalid input and size limits."""
 
 import time
 
@@ -79,7 +79,7 @@ def test_no_reply_is_longer_than_the_longest_string():
 
 
 def test_who_sends_byte_by_byte_costs_little():
-    """A megabyte is put together once, not once for each byte."""
+    """A one-megabyte reply is joined once, not once per byte."""
     reader, whole = ReplyReader(), b"$1000000\r\n%b\r\n" % (b"x" * 1_000_000)
     began = time.process_time()
     found = [reply for at in range(len(whole)) for reply in reader.feed(whole[at : at + 1])]

@@ -1,4 +1,4 @@
-"""Programs that a Sentinel runs at events: when, with what, how many, and what if they fail."""
+"""Sentinel event scripts (triggers, arguments, limits and retries), and the timer."""
 
 from redislab.sentinel import events, timer
 from redislab.sentinel.failover import promoted
@@ -154,7 +154,7 @@ def test_where_no_process_can_be_made_it_is_tried_again():
 def test_a_late_timer_is_tilt_and_ends_after_half_a_minute():
     desk = Desk()
     master = desk.master(replicas=0, peers=0)
-    master.address = master.address._replace(port=0)  # that is called by nobody
+    master.address = master.address._replace(port=0)  # port 0 is never dialed
     desk.state.previous_time = desk.now - 2000
     assert 0.05 <= timer.run(desk.watch) <= 0.1
     assert desk.events == []
@@ -171,7 +171,7 @@ def test_a_late_timer_is_tilt_and_ends_after_half_a_minute():
     assert desk.events == ["+tilt", "+tilt"]
     desk.now += 500
     timer.run(desk.watch)
-    # Then it acts at once.
+    # The Sentinel acts as soon as TILT ends.
     assert desk.events[2:] == ["-tilt", "+sdown"]
 
 

@@ -1,4 +1,4 @@
-"""A master, replicas and Sentinels in a world, and what the Sentinels said."""
+"""A test deployment of a master, replicas and Sentinels, with helpers to query them."""
 
 import re
 
@@ -12,19 +12,18 @@ _EVENT = re.compile(r"[+-][a-z]")
 
 
 class Town:
-    """Everything of one test.
+    """A master, its replicas and its Sentinels in one world.
 
     Args:
-        world: where; None is a new simulation.
-        seed: of that.
-        replicas, sentinels, quorum: how many.
-        settings: of the master `mymaster` at every Sentinel, underscores for hyphens.
-        config: further directives of all servers.
-        lines: further lines of all Sentinels, what follows `sentinel`.
-        real_servers: which servers are real ones, the master first.
-        real_sentinels: which Sentinels are.
-        leads: the number of the Sentinel that takes a master to be objectively down first; None
-            leaves that to chance.
+        world: The world to run in; None creates a simulation.
+        seed: The seed of that simulation.
+        replicas, sentinels, quorum: The numbers of replicas and Sentinels, and the quorum.
+        settings: Options for `mymaster` on every Sentinel, with underscores for hyphens.
+        config: Additional directives for all servers.
+        lines: Additional lines for all Sentinels, without the leading `sentinel`.
+        real_servers: The indexes of the servers that run real Redis; 0 is the master.
+        real_sentinels: The indexes of the Sentinels that run real Redis.
+        leads: The index of the Sentinel that reaches ODOWN first; None for any.
     """
 
     def __init__(
@@ -75,11 +74,11 @@ class Town:
         self.sentinels.append(self.world.start(spec))
 
     def lines_of(self, sentinel):
-        """(time, sign of the level, text) of each line of a Sentinel's log."""
+        """Return the (time, level marker, text) of each line of a Sentinel's log."""
         return [_LINE.fullmatch(line).groups() for line in self.log(sentinel).splitlines()]
 
     def spec(self, name, *, port=0):
-        """A node that is no part of it."""
+        """Return the spec for an extra node outside the deployment."""
         return NodeSpec(name, {"port": str(port)})
 
     def server(self, port):
@@ -89,30 +88,30 @@ class Town:
         return self.world.log(sentinel.name)
 
     def events(self, sentinel, *, since="+sdown master"):
-        """The events of a Sentinel's log from one that begins so on, by name."""
+        """Return the event names in a Sentinel's log, from the first one that matches `since`."""
         found = [text for _, _, text in self.lines_of(sentinel) if _EVENT.match(text)]
         first = next(at for at, text in enumerate(found) if text.startswith(since))
         return [text.split(" ", 1)[0] for text in found[first:]]
 
     def leader(self):
-        """The Sentinel that has led a failover."""
+        """Return the Sentinel that led the failover."""
         (leader,) = [each for each in self.sentinels if "+elected-leader" in self.log(each)]
         return leader
 
     def ask(self, node, *words):
-        """What a node answers, as it came."""
+        """Send a command to a node and return the unparsed reply."""
         if node.name not in self._clients:
             client = self._clients[node.name] = self.world.client(node.name, protocol=2)
             client.response_callbacks.clear()
         return self._clients[node.name].execute_command(*words)
 
     def address(self, sentinel):
-        """Where a Sentinel takes the master to be."""
+        """Return the master's address according to a Sentinel."""
         host, port = self.ask(sentinel, "SENTINEL", "GET-MASTER-ADDR-BY-NAME", "mymaster")
         return host.decode(), int(port)
 
     def shown(self, sentinel, what="MASTER"):
-        """SENTINEL MASTER, or what lists several, with words for bytes."""
+        """Return SENTINEL MASTER as a dictionary, or a listing subcommand as a list of them."""
         answer = self.ask(sentinel, "SENTINEL", what, "mymaster")
         found = [answer] if what == "MASTER" else answer
         shown = [
@@ -122,7 +121,7 @@ class Town:
         return shown[0] if what == "MASTER" else shown
 
     def wait(self, condition, timeout=60.0):
-        """Let time pass until something holds. No machine is too slow for virtual time."""
+        """Run until a condition is true; the timeout is scaled for slow machines in real time."""
         if not isinstance(self.world, SimWorld):
             timeout *= PATIENCE
         for _ in range(int(timeout * 10)):

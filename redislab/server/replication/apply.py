@@ -1,13 +1,12 @@
-"""What a replica does with its master's stream: run it, pass it on unchanged, count it.
+"""Apply the replication stream on a replica: execute, forward unchanged, advance the offset.
 
-Commands of a master are obeyed: no gate is asked, a key whose time has come is there until the
-master says otherwise, and nothing is answered. Only those that administer a node, such as
-SHUTDOWN, which no master sends, are not obeyed, where Redis would. The offset counts whole
-commands, and a transaction counts once its EXEC is there: a replica that loses its link in between
-asks for all of it again. Two gates are closed to a master too: that of memory, on a replica that is
-to mind it (`replica-ignore-maxmemory no`), and that of a disk that takes nothing, before which a
-replica ends rather than answer for what it does not have. Follows `processInputBuffer`,
-`commandProcessed`, `mustObeyClient` and `afterErrorReply` of Redis 7.0.
+The master's commands skip the usual pre-execution checks and get no reply, and expired keys stay
+until the master deletes them. Unlike Redis, admin commands such as SHUTDOWN, which no master sends,
+are rejected. The offset counts complete commands, and a transaction counts only once its EXEC
+arrives, so a replica that loses its link in between requests the whole transaction again. Two
+checks do apply to the master: the memory limit (with `replica-ignore-maxmemory no`) and disk write
+errors, on which a replica exits rather than acknowledge data it has not stored. Follows
+`processInputBuffer`, `commandProcessed`, `mustObeyClient` and `afterErrorReply` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -47,7 +46,7 @@ _SHOWN_BYTES = 256
 
 
 class StreamParser(RequestParser):
-    """Reads a master's stream, in which there are no commands in one line, only empty lines."""
+    """Parser for the replication stream: accepts empty lines but rejects inline commands."""
 
     def feed(self, data: bytes) -> list[list[bytes]]:
         """See `RequestParser.feed`."""
@@ -63,14 +62,14 @@ class StreamParser(RequestParser):
 
 
 class Applier:
-    """A master as a client, whose commands are applied.
+    """Applies the master's commands through a pseudo-client.
 
-    It outlives its link: who goes on with the stream is in the database that he was in.
+    Outlives the link, so that a partial resync continues in the same database.
 
     Args:
-        node: the replica.
-        side: its replicas of its own, who get the same bytes.
-        database: the database that the stream begins in.
+        node: The replica.
+        side: The node's master side, which forwards the same bytes to sub-replicas.
+        database: The database that is selected at the start of the stream.
     """
 
     def __init__(self, node: Node, side: MasterSide, database: int) -> None:
@@ -85,33 +84,33 @@ class Applier:
 
     def _start_reading(self) -> None:
         self.parser = StreamParser()
-        # What came and is not passed on yet: it ends inside a command or a transaction.
+        # Bytes received but not yet forwarded, because their command or transaction is incomplete.
         self._raw = bytearray()
         self._transaction: list[tuple[Entry, list[bytes]]] | None = None
         self._transaction_bytes = 0
         self._transaction_failed = False
 
     def connect(self) -> None:
-        """There is a link: the client is one of the node's."""
+        """Register the master's client with the node when the link comes up."""
         self._start_reading()
         self.client.last_used = self.node.loop_time()
         self.node.clients[self.client.id] = self.client
 
     def disconnect(self) -> None:
-        """The link is gone: what was not applied is forgotten."""
+        """Unregister the master's client and drop unapplied bytes when the link goes down."""
         self._start_reading()
         self.node.watches.forget(self.client)
         self.node.clients.pop(self.client.id, None)
 
     def take(self, data: bytes, acknowledge: Callable[[int], None]) -> str:
-        """Apply the commands that a piece of the stream completes.
+        """Apply the commands that a chunk of the stream completes.
 
         Args:
-            data: the piece.
-            acknowledge: called with an offset whenever the master asks for it.
+            data: The chunk.
+            acknowledge: Called with an offset for each REPLCONF GETACK from the master.
 
         Returns:
-            What was wrong with the protocol; empty if nothing was.
+            The protocol error message, or an empty string if there was none.
         """
         wrong = ""
         try:
@@ -129,7 +128,7 @@ class Applier:
         try:
             for position, args in enumerate(commands):
                 if args[0].lower() == b"replconf":
-                    # The bytes of the question itself are not in the answer.
+                    # The acknowledged offset excludes the GETACK command itself.
                     asked.append(sum(map(encoded_size, commands[position:])))
                 else:
                     self._run(args)
@@ -150,11 +149,11 @@ class Applier:
 
     @property
     def unapplied(self) -> int:
-        """How many bytes have come that are not applied."""
+        """The number of bytes received but not yet applied."""
         return len(self._raw)
 
     def _pass_on(self, whole: int) -> None:
-        """Hand on what was applied, to the byte, of what has come in whole commands."""
+        """Forward the applied bytes verbatim, holding back those of an open transaction."""
         applied = whole - self._transaction_bytes
         if applied > 0:
             self.side.feed_bytes(bytes(memoryview(self._raw)[:applied]))
@@ -205,23 +204,23 @@ class Applier:
             node.blocking.serve_ready()
 
     def _end_transaction(self) -> list[tuple[Entry, list[bytes]]]:
-        """No transaction is open any more; what was in it."""
+        """Close the open transaction and return its queued commands."""
         together, self._transaction = self._transaction or [], None
         self._transaction_bytes = 0
         self._transaction_failed = False
         return together
 
     def _fail_transaction(self, args: list[bytes]) -> None:
-        """A command was not taken: if it was one of a transaction, nothing of that will be done."""
+        """Mark the open transaction, if any, as aborted because a command was rejected."""
         if self._transaction is not None:
             self._transaction_bytes += encoded_size(args)
             self._transaction_failed = True
 
     def _may_run(self, entry: Entry, args: list[bytes]) -> bool:
-        """Whether there is room for what a command may add.
+        """Return whether the memory limit allows the command to run.
 
         Raises:
-            ExitError: it writes, which the disk does not take.
+            ExitError: The command writes, and the disk has a write error.
         """
         flags = effective_flags(self.client, entry, args)
         if entry.name == "exec":
@@ -245,31 +244,31 @@ class Applier:
             node.log.warning(_NOT_ON_DISK)
 
     def _show(self, entry: Entry, args: list[bytes]) -> None:
-        """Show what frames a transaction to those who monitor."""
+        """Send a MULTI or EXEC to the MONITOR clients."""
         if self.node.monitors:
             self.node.show_monitors(self.client, entry, args)
 
     def _refuse(self, error: str) -> None:
-        """Count and tell an error of a command that is not run."""
+        """Count and report the error of a rejected command."""
         self.node.count_error(error)
         self._tell(error)
 
     def _execute(self, entry: Entry, args: list[bytes], *, of: str = "") -> None:
-        """Run a command, of a transaction or by itself."""
+        """Execute a command, standalone or as part of a transaction."""
         client = self.client
         client.executing = entry
         reply = execute(client, entry, args)
         if not isinstance(reply, bytes):
-            # Nobody waits here: no master sends what could.
+            # Blocking is not supported here: a master never propagates a blocking command.
             self._tell("ERR a command that waits is not applied", of)
         elif reply.startswith(b"-"):
             self._tell(reply[1:-2].decode("utf-8", "replace"), of)
 
     def _tell(self, error: str, of: str = "") -> None:
-        """The master has sent a command that fails here, though it did not fail there.
+        """Log that a command succeeded on the master but failed on this replica.
 
         Raises:
-            ExitError: that is not to be lived with (`propagation-error-behavior`).
+            ExitError: `propagation-error-behavior` requires a panic.
         """
         self.node.replication.replicaside.errors += 1
         executing = self.client.executing
@@ -287,15 +286,15 @@ class Applier:
 
 
 def told(error: str) -> str:
-    """An error as the log tells it: Redis leaves the code ERR out."""
+    """Format an error for the log as Redis does, without the ERR prefix."""
     return (error.removeprefix("ERR ") if error.startswith("ERR ") else f"-{error}")[:_ERROR_MAX]
 
 
 def _find(client: Client, args: list[bytes]) -> Entry:
-    """The command that a master means.
+    """Look up a command received from the master.
 
     Raises:
-        CommandError: there is none, or it is none that a master can mean.
+        CommandError: The command is unknown, or is an admin command that no master sends.
     """
     entry = find(client, args)
     if "admin" in entry.flags and not entry.writes:

@@ -1,27 +1,27 @@
-"""The replication backlog: the last bytes of the stream, kept for replicas that lost their link.
+"""The replication backlog: the tail of the stream, kept for replicas that lose their link.
 
-A replica that comes back asks for the byte after the last one it has. If that byte is still here,
-it gets the rest and nothing else; if not, it needs all data anew. So the size of the backlog,
-divided by the rate of writing, is the longest absence that costs next to nothing. Follows
-`createReplicationBacklog` and `addReplyReplicationBacklog` in `src/replication.c` of Redis 7.0,
-which keeps the bytes in linked blocks; what it promises, the last `repl-backlog-size` bytes and all
-that a replica has yet to take, is the same.
+A reconnecting replica asks for the byte after the last one it has. If that byte is still in the
+backlog, it gets a partial resync; otherwise it needs a full one. The backlog size divided by the
+write rate is therefore the longest disconnection that is cheap to recover from. Follows
+`createReplicationBacklog` and `addReplyReplicationBacklog` in `src/replication.c` of Redis 7.0.
+Redis uses linked blocks, but the guarantee is the same: the last `repl-backlog-size` bytes, plus
+any that a replica has not read yet.
 """
 
 from __future__ import annotations
 
-BACKLOG_SIZE_MIN = 16 * 1024  # the least that `repl-backlog-size` can be set to
+BACKLOG_SIZE_MIN = 16 * 1024  # the minimum of `repl-backlog-size`
 
 
 class Backlog:
-    """The last bytes of a stream.
+    """A buffer with the most recent bytes of the replication stream.
 
     Args:
-        size: how many bytes to keep.
-        first: the offset of the first byte that will be added.
+        size: The number of bytes to keep.
+        first: The offset of the first byte that will be added.
 
     Attributes:
-        first: the offset of the oldest byte that is kept.
+        first: The offset of the oldest byte in the buffer.
     """
 
     __slots__ = ("_data", "first", "size")
@@ -32,28 +32,28 @@ class Backlog:
         self._data = bytearray()
 
     def __len__(self) -> int:
-        """How many bytes are kept (`repl_backlog_histlen`)."""
+        """Return the number of bytes in the backlog (`repl_backlog_histlen`)."""
         return len(self._data)
 
     @property
     def end(self) -> int:
-        """The offset of the byte that comes next."""
+        """The offset of the next byte to be added."""
         return self.first + len(self._data)
 
     def add(self, data: bytes) -> None:
-        """Keep these bytes too; `trim` lets go of the oldest that are too many."""
+        """Append bytes; `trim` drops the excess."""
         self._data += data
 
     def resize(self, size: int) -> None:
-        """Follow `repl-backlog-size`; a smaller one lets go of the oldest bytes."""
+        """Apply a new `repl-backlog-size`; the next `trim` drops any excess."""
         self.size = size
 
     def trim(self, unread: int = 0) -> None:
-        """Let go of what is over the size, but not of what a replica has yet to take.
+        """Drop the oldest bytes beyond the size limit, except those a replica has not read.
 
         Args:
-            unread: how many of the last bytes these are; they are kept anyway, and may as well
-                serve others.
+            unread: The number of trailing bytes that some replica has not read. They are buffered
+                anyway, so they may as well serve other replicas.
         """
         excess = len(self._data) - max(self.size, unread)
         if excess > 0:
@@ -61,19 +61,19 @@ class Backlog:
             self.first += excess
 
     def has(self, offset: int) -> bool:
-        """Whether a replica can go on with the byte at this offset; the one to come counts too."""
+        """Return whether a partial resync can start at this offset, which may equal `end`."""
         return self.first <= offset <= self.end
 
     def since(self, offset: int) -> bytes:
-        """The bytes from an offset on.
+        """Return the bytes from an offset to the end.
 
         Raises:
-            ValueError: the offset is not in the backlog.
+            ValueError: The offset is not in the backlog.
         """
         if not self.has(offset):
             raise ValueError(f"offset {offset} is not in {self.first}..{self.end}")
         return bytes(memoryview(self._data)[offset - self.first :])
 
     def latest(self, size: int) -> bytes:
-        """The last bytes, as many as there are up to `size`."""
+        """Return up to `size` of the most recent bytes."""
         return bytes(memoryview(self._data)[-size:])

@@ -1,4 +1,7 @@
-"""REPLICAOF SLAVEOF PSYNC SYNC REPLCONF ROLE WAIT FAILOVER (`src/replication.c` of Redis 7.0)."""
+"""Replication commands: REPLICAOF, SLAVEOF, PSYNC, SYNC, REPLCONF, ROLE, WAIT and FAILOVER.
+
+Follows `src/replication.c` of Redis 7.0.
+"""
 
 from __future__ import annotations
 
@@ -75,7 +78,7 @@ def psync(c: Client, args: list[bytes]) -> Reply:
 
 @command("sync")
 def sync(c: Client, args: list[bytes]) -> Reply:
-    """SYNC: all data, then the stream, without offsets; as it was before Redis 2.8."""
+    """SYNC: the pre-2.8 protocol, a full sync followed by the stream, without offsets."""
     if not c.is_replica:
         replica = _check_synchronization(c)
         replica.psync = False
@@ -84,10 +87,10 @@ def sync(c: Client, args: list[bytes]) -> Reply:
 
 
 def _check_synchronization(c: Client) -> Replica:
-    """Raise why a client cannot become a replica now; else what is known of it (`syncCommand`).
+    """Check that a client may start a sync, and return its replica record (`syncCommand`).
 
     Raises:
-        CommandError: why not.
+        CommandError: The client cannot become a replica at the moment.
     """
     replication, session = c.node.replication, c.session
     if replication.failover.is_under_way:
@@ -96,7 +99,7 @@ def _check_synchronization(c: Client) -> Replica:
         raise CommandError("NOMASTERLINK Can't SYNC while not connected with my master")
     assert session is not None, "scripts may not ask"
     if any(session.out or ()) or session.transport.get_write_buffer_size():
-        # The replies before it would be taken for a part of the data set.
+        # Pending replies would be mistaken for part of the RDB payload.
         raise CommandError("ERR SYNC and PSYNC are invalid with pending output")
     replica = replication.masterside.record_of(c)
     if replica.without and not replica.takes_eof:
@@ -106,7 +109,7 @@ def _check_synchronization(c: Client) -> Replica:
 
 
 def _take_over(c: Client, asked_id: str) -> None:
-    """PSYNC FAILOVER: our master wants us to be the master."""
+    """Handle PSYNC FAILOVER: promote this replica at its master's request."""
     replication, log = c.node.replication, c.node.log
     log.warning(f"Failover request received for replid {asked_id}.")
     if not replication.is_replica:
@@ -119,14 +122,14 @@ def _take_over(c: Client, asked_id: str) -> None:
 
 @command("replconf")
 def replconf(c: Client, args: list[bytes]) -> Reply:
-    """REPLCONF option value [option value ...]: what a replica says of itself."""
+    """REPLCONF option value [option value ...]: set replica options or acknowledge an offset."""
     if len(args) % 2 == 0:
         raise syntax_error()
     replication = c.node.replication
     for option, value in zip(args[1::2], args[2::2], strict=True):
         name = option.lower()
         if name == b"ack":
-            with suppress(CommandError):  # what is no number is ignored
+            with suppress(CommandError):  # a non-numeric offset is ignored
                 replication.masterside.acknowledge(c, integer_argument(value))
             return b""
         if name == b"getack":
@@ -137,10 +140,10 @@ def replconf(c: Client, args: list[bytes]) -> Reply:
 
 
 def _configure(replica: Replica, name: bytes, value: bytes, option: bytes) -> None:
-    """One option of REPLCONF.
+    """Apply one REPLCONF option.
 
     Raises:
-        CommandError: there is none of this name, or it cannot have this value.
+        CommandError: The option is unknown or its value is invalid.
     """
     if name == b"listening-port":
         replica.port = integer_argument(value)
@@ -170,7 +173,7 @@ def _configure(replica: Replica, name: bytes, value: bytes, option: bytes) -> No
 
 @command("role")
 def role(c: Client, args: list[bytes]) -> Reply:
-    """ROLE: master with its replicas, or slave with its master; offsets included."""
+    """ROLE: report the role and offset, with the node's replicas or its master."""
     replication = c.node.replication
     side = replication.replicaside
     if side.master is not None:
@@ -188,7 +191,7 @@ def role(c: Client, args: list[bytes]) -> Reply:
 
 @command("wait")
 def wait(c: Client, args: list[bytes]) -> Reply:
-    """WAIT numreplicas timeout: how many replicas have this client's writes."""
+    """WAIT numreplicas timeout: wait until replicas acknowledge this client's writes."""
     return c.node.replication.waits.wait(c, args[1], args[2])
 
 

@@ -1,7 +1,7 @@
-"""Freeing the data that a master's data set has replaced.
+"""Lazily free the old data set after a full sync has replaced it.
 
-That takes long where they are many. With `replica-lazy-flush`, and always after a swap, it is done
-a little at a time beside everything else, where Redis has a thread for it (`emptyDbAsync` in
+Freeing a large data set is slow. With `replica-lazy-flush`, and always after a swap, it is done
+incrementally on the event loop. Redis uses a background thread instead (`emptyDbAsync` in
 `src/lazyfree.c` of Redis 7.0).
 """
 
@@ -15,14 +15,14 @@ if TYPE_CHECKING:
     from redislab.engine.keyspace import Keyspace
     from redislab.server.node import Node
 
-# A slice of the work: how long the loop may be kept, and how many keys at most.
+# Limits of one slice of work: how long it may block the event loop, and how many keys it frees.
 _SLICE_SECONDS = 0.001
 _SLICE_KEYS = 1000
-_KEYS_PER_LOOK = 50  # at the clock
+_KEYS_PER_LOOK = 50
 
 
 async def discard(node: Node, databases: Sequence[Keyspace]) -> None:
-    """Free what databases hold that no longer are the node's."""
+    """Incrementally free the contents of databases that the node no longer uses."""
     stats = node.stats
     for database in databases:
         values, keys = database.values, len(database.values)

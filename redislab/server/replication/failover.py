@@ -1,8 +1,8 @@
-"""FAILOVER: a master hands its role to a replica that has all its data, and loses nothing.
+"""The FAILOVER command: a master hands its role to a caught-up replica without data loss.
 
-Clients that write are paused until a replica has caught up; it is then told to be the master, with
-a PSYNC FAILOVER, and the old master becomes its replica. Follows `failoverCommand` and
-`updateFailoverStatus` in `src/replication.c` of Redis 7.0.
+Writes are paused until a replica has caught up. The master then promotes it with PSYNC FAILOVER and
+becomes its replica. Follows `failoverCommand` and `updateFailoverStatus` in `src/replication.c` of
+Redis 7.0.
 """
 
 from __future__ import annotations
@@ -25,12 +25,12 @@ _FOREVER_SECONDS = 10.0**9
 
 
 class Failover:
-    """The orderly change of roles of one node.
+    """The state of a node's coordinated failover (FAILOVER).
 
     Attributes:
-        state: how far it is.
-        target: host and port of the replica that is to be the master; None for any.
-        force: at the time limit, change over although the replica has not caught up.
+        state: The `master_failover_state`.
+        target: Host and port of the replica to promote, or None for any replica.
+        force: Whether to switch roles at the timeout even if the replica has not caught up.
     """
 
     def __init__(self, replication: Replication) -> None:
@@ -43,24 +43,24 @@ class Failover:
 
     @property
     def is_under_way(self) -> bool:
-        """Whether there is one."""
+        """Whether a failover has started and not yet ended."""
         return self.state != NONE
 
     @property
     def is_in_progress(self) -> bool:
-        """Whether this node has given up its role already."""
+        """Whether this node has already demoted itself."""
         return self.state == IN_PROGRESS
 
     @property
     def has_time_limit(self) -> bool:
-        """Whether it must be done by some time."""
+        """Whether the failover has a timeout."""
         return self._ends_at is not None
 
     def command(self, args: list[bytes]) -> Reply:
         """FAILOVER [TO host port [FORCE]] [ABORT] [TIMEOUT milliseconds].
 
         Raises:
-            CommandError: it is asked for something that cannot be done now.
+            CommandError: The options are invalid or not allowed in the current state.
         """
         replication = self.replication
         if len(args) == 2 and args[1].lower() == b"abort":
@@ -97,12 +97,12 @@ class Failover:
         return OK
 
     def check_soon(self) -> None:
-        """A replica has acknowledged something, or everybody else is held back now."""
+        """Schedule `check`, after a replica's ACK or after writes were paused."""
         if self.state == WAIT_SYNC:
             self.node.loop.call_soon(self.check)
 
     def check(self) -> None:
-        """Change over if a replica has caught up, or if there is no more time to wait for it."""
+        """Switch roles if a replica has caught up; at the timeout, force the switch or abort."""
         if self.state != WAIT_SYNC:
             return
         if self._ends_at is not None and self.node.loop_time() >= self._ends_at:
@@ -127,10 +127,10 @@ class Failover:
         return next((each for each in masterside.replicas.values() if each.acked == offset), None)
 
     def answered(self, *, accepted: bool) -> bool:
-        """The target has answered our PSYNC; whether that was the end of a failover.
+        """Handle the target's reply to PSYNC, and return whether that ended a failover.
 
         Args:
-            accepted: it is the master now, and we can follow it.
+            accepted: Whether the target became master, so that this node can replicate from it.
         """
         if self.state != IN_PROGRESS:
             return False
@@ -141,7 +141,7 @@ class Failover:
         return True
 
     def abort(self, reason: str) -> None:
-        """Stay, or become again, what we were."""
+        """Cancel the failover; the node remains master or becomes master again."""
         whom = f"{self.target[0]}:{self.target[1]}" if self.target else "any replica"
         self.node.log.notice(f"FAILOVER to {whom} aborted: {reason}")
         if self.state == IN_PROGRESS:
@@ -163,7 +163,7 @@ class Failover:
 
 
 def _options(args: list[bytes]) -> tuple[str | None, int, bool, int]:
-    """Host, port, FORCE and the time limit in milliseconds; None and 0 for what is not there."""
+    """Parse FAILOVER options into (host, port, force, timeout in ms); None or 0 if absent."""
     host: str | None = None
     port, force, timeout_ms = 0, False, 0
     at = 1

@@ -1,10 +1,9 @@
-"""How a replica meets its master, as a table: everything that decides what comes next is here.
+"""The replica's handshake state machine, as a transition table.
 
-The replica asks one thing at a time and waits for the answer. `TABLE` says for every state which
-answers lead where; an answer that is not in the table ends the attempt, and the replica tries again
-a second later. The book draws its picture of the handshake from this table. States and their order
-are those of `REPL_STATE_...` in `src/server.h` and `syncWithMaster` in `src/replication.c` of
-Redis 7.0.
+The replica waits for one reply at a time. `TRANSITIONS` maps each state and reply to the next
+state; any other reply ends the attempt, and the replica retries a second later. The book draws its
+handshake diagram from this table. The states and their order are those of `REPL_STATE_...` in
+`src/server.h` and `syncWithMaster` in `src/replication.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -13,10 +12,10 @@ from enum import Enum
 
 
 class Step(Enum):
-    """How far a replica is with its master."""
+    """The state of a replica's link to its master (`REPL_STATE_...`)."""
 
-    NONE = "none"  # it is a master
-    CONNECT = "connect"  # it has to connect
+    NONE = "none"  # the node is a master
+    CONNECT = "connect"  # must connect to the master
     CONNECTING = "connecting"
     RECEIVE_PING = "receive-ping-reply"
     RECEIVE_AUTH = "receive-auth-reply"
@@ -24,12 +23,12 @@ class Step(Enum):
     RECEIVE_IP = "receive-ip-reply"
     RECEIVE_CAPA = "receive-capa-reply"
     RECEIVE_PSYNC = "receive-psync-reply"
-    TRANSFER = "transfer"  # it receives all data
-    CONNECTED = "connected"  # it follows the stream
+    TRANSFER = "transfer"  # receiving the RDB payload
+    CONNECTED = "connected"  # receiving the replication stream
 
 
 class Answer(Enum):
-    """What a master's answer means, whatever its words."""
+    """An input of the state machine: a classified reply from the master, or a link event."""
 
     OPENED = "connection opened"
     YES = "accepted"
@@ -43,8 +42,8 @@ class Answer(Enum):
     LOST = "connection lost"
 
 
-# From a state and an answer to the next state. AUTH, port, IP and capabilities are sent in one go,
-# so their answers come in this order; which of them were sent decides `after`.
+# Maps a state and an event to the next state. AUTH, port, IP and capabilities are pipelined, so
+# their replies arrive in this order; the link skips the states whose command it did not send.
 TABLE: dict[Step, dict[Answer, Step]] = {
     Step.CONNECT: {Answer.YES: Step.CONNECTING},
     Step.CONNECTING: {Answer.OPENED: Step.RECEIVE_PING, Answer.LOST: Step.CONNECT},
@@ -84,7 +83,7 @@ TABLE: dict[Step, dict[Answer, Step]] = {
     Step.CONNECTED: {Answer.LOST: Step.CONNECT},
 }
 
-# What a replica says on entering a state; the words in angle brackets are its own.
+# The command that a replica sends on entering each state, with placeholders in angle brackets.
 SAYS: dict[Step, str] = {
     Step.RECEIVE_PING: "PING",
     Step.RECEIVE_AUTH: "AUTH <masteruser> <masterauth>",
@@ -95,7 +94,7 @@ SAYS: dict[Step, str] = {
     Step.CONNECTED: "REPLCONF ACK <offset>",
 }
 
-# The states in which it is a question and an answer that is waited for (`slaveIsInHandshakeState`).
+# The states that wait for a handshake reply (`slaveIsInHandshakeState`).
 HANDSHAKE = frozenset(
     {
         Step.RECEIVE_PING,
@@ -109,14 +108,14 @@ HANDSHAKE = frozenset(
 
 
 class IllegalAnswerError(Exception):
-    """An answer came that the table has no place for."""
+    """The transition table has no entry for an event in the current state."""
 
 
 def advance(step: Step, answer: Answer) -> Step:
-    """The state after an answer.
+    """Return the state that follows an event.
 
     Raises:
-        IllegalAnswerError: there is no such answer in this state.
+        IllegalTransitionError: The event is not valid in this state.
     """
     try:
         return TABLE[step][answer]
@@ -125,10 +124,9 @@ def advance(step: Step, answer: Answer) -> Step:
 
 
 def classify(step: Step, line: bytes) -> Answer:
-    """What a line from the master means in a state that waits for one.
+    """Classify a reply line from the master, given the state that waits for it.
 
-    PING is refused for want of a password too; that is taken for an answer, as in Redis, since the
-    password comes next.
+    As in Redis, an authentication error counts as a valid reply to PING, because AUTH comes next.
     """
     if step is Step.RECEIVE_PING:
         known = line.startswith((b"+", b"-NOAUTH", b"-NOPERM", b"-ERR operation not permitted"))

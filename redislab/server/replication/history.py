@@ -1,9 +1,9 @@
-"""Which stream of writes a node's data comes from, and how far it has read.
+"""Replication IDs and offsets: which write stream a node's data comes from, and up to where.
 
 A replication ID names a history: the sequence of bytes that one master has sent to its replicas. An
-offset counts these bytes. A replica that is promoted begins a history of its own, but remembers the
-one it had before, up to where it left it: its siblings, who know that one only, can go on with it
-without a full resynchronization (PSYNC2). Follows `replicationCron`, `shiftReplicationId` and
+offset counts these bytes. A promoted replica starts a new history but remembers the previous ID and
+the offset at which it diverged, so its siblings, which know only that ID, can continue without a
+full resynchronization (PSYNC2). Follows `replicationCron`, `shiftReplicationId` and
 `masterTryPartialResynchronization` in `src/replication.c` of Redis 7.0.
 """
 
@@ -13,24 +13,24 @@ from dataclasses import dataclass
 from random import Random
 
 NO_ID = "0" * 40
-# No stream is longer: what is sent in a thousand years at a gigabyte a second.
+# An upper bound on offsets: more than a century of traffic at a gigabyte per second.
 OFFSET_MAX = 2**62
 
 
 def new_id(random: Random) -> str:
-    """A replication ID nobody else has: 40 hexadecimal digits."""
+    """Return a random replication ID of 40 hexadecimal digits."""
     return f"{random.getrandbits(160):040x}"
 
 
 @dataclass(slots=True)
 class History:
-    """A node's place in a history.
+    """A node's replication IDs and offsets.
 
     Attributes:
-        id: the replication ID of the data.
-        offset: how many bytes of that history it has taken in.
-        second_id: the history it had before it was promoted; zeros for none.
-        second_offset: the first offset of that history that it does not know; -1 for none.
+        id: The current replication ID.
+        offset: The number of bytes of that history that the node has processed.
+        second_id: The replication ID before the last promotion; all zeros if none.
+        second_offset: The first offset that the node lacks under `second_id`; -1 if none.
     """
 
     id: str
@@ -39,39 +39,39 @@ class History:
     second_offset: int = -1
 
     def begin_new(self, random: Random) -> None:
-        """Begin a new history and forget the old ones: the data has nothing to do with them."""
+        """Generate a new replication ID and clear the secondary one, as the data is unrelated."""
         self.id = new_id(random)
         self.forget_second()
 
     def branch_off(self, random: Random) -> None:
-        """Begin a new history, as a replica does that becomes a master; remember the old one.
+        """Generate a new replication ID on promotion, keeping the old one as the secondary ID.
 
-        The first byte that is new is the one after those known, hence the one more.
+        `second_offset` is the offset plus one, because it names the first byte of the new history.
         """
         self.second_id, self.second_offset = self.id, self.offset + 1
         self.id = new_id(random)
 
     def adopt(self, replication_id: str, offset: int) -> None:
-        """Take over a master's history with its data."""
+        """Take the master's replication ID and offset after a full sync."""
         self.id, self.offset = replication_id, offset
         self.forget_second()
 
     def rename(self, replication_id: str) -> None:
-        """The master was promoted meanwhile: its history goes on under another name."""
+        """Switch to the ID of a newly promoted master, keeping the old one as the secondary ID."""
         self.second_id, self.second_offset = self.id, self.offset + 1
         self.id = replication_id
 
     def forget_second(self) -> None:
-        """Remember no history but the present one."""
+        """Clear the secondary replication ID and its offset."""
         self.second_id, self.second_offset = NO_ID, -1
 
     def refusal(self, asked_id: str, asked: int, replica: str) -> str | None:
-        """Why a replica cannot go on from an offset of a history, as the log says it; or None.
+        """Return the log message that explains why a partial resync is impossible, or None.
 
         Args:
-            asked_id: the history that the replica knows; "?" for none.
-            asked: the offset of the next byte it wants.
-            replica: its address, for the log.
+            asked_id: The replica's replication ID, or "?" if it has none.
+            asked: The offset of the next byte that the replica needs.
+            replica: The replica's address, for the log.
         """
         asked_id = asked_id.lower() if len(asked_id) == len(NO_ID) else asked_id
         if asked_id == self.id or (asked_id == self.second_id and asked <= self.second_offset):

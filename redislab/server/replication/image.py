@@ -1,4 +1,4 @@
-"""The image of a node's data: as it goes to the replicas, and as it comes from a master."""
+"""Create the RDB snapshot for a full sync, and load the one received from a master."""
 
 from __future__ import annotations
 
@@ -18,12 +18,12 @@ if TYPE_CHECKING:
 
 
 def take_image(node: Node, facts: Mapping[str, object], without: frozenset[str]) -> RdbImage:
-    """An RDB file of a node's data as they are now.
+    """Return a point-in-time RDB snapshot of the node's data.
 
     Args:
-        node: the node.
-        facts: where in which history the data stand (aux fields).
-        without: what to leave out: "data", "functions".
+        node: The node.
+        facts: RDB aux fields with the replication ID and offset of the data.
+        without: The parts to leave out: "data", "functions".
     """
     return RdbImage(
         node.engine,
@@ -35,7 +35,7 @@ def take_image(node: Node, facts: Mapping[str, object], without: frozenset[str])
 
 
 class Loader:
-    """Builds the data of an RDB file, apart from those that the node has."""
+    """Loads an RDB file into a separate engine, leaving the node's data untouched."""
 
     def __init__(self, node: Node) -> None:
         self._node = node
@@ -52,29 +52,29 @@ class Loader:
             self._node.log.notice(line)
 
     def feed(self, data: bytes) -> None:
-        """Read some more bytes.
+        """Parse the next chunk of the file.
 
         Raises:
-            RdbError: they are damaged.
+            RdbError: The data is corrupt.
         """
         self._loader.feed(data)
 
     def finish(self) -> None:
-        """No more bytes will come.
+        """Signal the end of the input.
 
         Raises:
-            RdbError: the file is not at its end.
+            RdbError: The file is truncated.
         """
         self._loader.finish()
         tell_end(self._node, self._loader)
 
     def forget(self) -> None:
-        """The file will not come to its end."""
+        """Abandon a file that will not be completed."""
         self._loader.forget()
 
     @property
     def loaded(self) -> int:
-        """How many keys have been read."""
+        """The number of keys loaded so far."""
         return self._loader.loaded
 
     @property
@@ -84,23 +84,23 @@ class Loader:
 
     @property
     def rest(self) -> bytes:
-        """What came after the end."""
+        """The bytes received after the end of the file."""
         return self._loader.reader.rest
 
     @property
     def stream_database(self) -> int:
-        """The database that the stream is in which follows the data."""
+        """The database selected at the start of the stream that follows the RDB file."""
         found = self._loader.stream_database
         return found if found < len(self._node.engine.databases) else 0
 
     def take_over(self) -> Sequence[Keyspace]:
-        """Let the data take the place of those of the node.
+        """Replace the node's data with the loaded data.
 
         Returns:
-            The databases that were the node's until now.
+            The node's previous databases.
 
         Raises:
-            RdbError: a library of functions does not load; everything is as it was.
+            RdbError: A function library failed to load; the node is unchanged.
         """
         libraries = self._node.scripts.libraries
         try:

@@ -1,8 +1,8 @@
-"""A replica's connection to its master: one attempt, from dialing to the end of the link.
+"""A replica's connection to its master: a single attempt, from connect to disconnect.
 
-`handshake.py` decides what each answer leads to; here is what is said on the way, in the words and
-with the log lines of `syncWithMaster`, `slaveTryPartialResynchronization` and
-`readSyncBulkPayload` in `src/replication.c` of Redis 7.0.
+`handshake.py` defines the state transitions. This module sends the commands and writes the log
+lines of `syncWithMaster`, `slaveTryPartialResynchronization` and `readSyncBulkPayload` in
+`src/replication.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -27,9 +27,9 @@ from redislab.wire.resp import bulks
 if TYPE_CHECKING:
     from redislab.server.replication.replicaside import ReplicaSide
 
-# A line of the handshake is no longer than this (`PROTO_INLINE_MAX_SIZE` bounds it in Redis).
+# The maximum length of a handshake line (`PROTO_INLINE_MAX_SIZE` in Redis).
 _LINE_MAX = 64 * 1024
-# What is held of the stream while it cannot be applied; the rest waits in the kernel.
+# The most stream bytes to buffer while they cannot be applied; the rest waits in the kernel.
 _HELD_MAX = 1024 * 1024
 _OFFSET_DIGITS = 19
 _NOT_CRITICAL = {
@@ -42,7 +42,7 @@ _LOST_IN_TRANSFER = "I/O error trying to sync with MASTER: connection lost"
 
 
 class Ending(Enum):
-    """Why a link ends, as far as it matters for the next attempt."""
+    """The reason a link was closed, which affects the next attempt."""
 
     LOST = "the connection is gone, or not wanted any more"
     FAILED = "something went wrong on the way"
@@ -50,12 +50,12 @@ class Ending(Enum):
 
 
 class MasterLink(asyncio.Protocol):
-    """One connection to a master.
+    """A single connection to a master.
 
     Attributes:
-        step: how far the two are.
-        last_io: when something came from the master last, on the loop's clock.
-        payload: the data set that it sends.
+        step: The handshake state.
+        last_io: The loop time at which data last arrived from the master.
+        payload: The RDB payload being received.
     """
 
     def __init__(self, side: ReplicaSide) -> None:
@@ -73,7 +73,7 @@ class MasterLink(asyncio.Protocol):
     # -- the connection --------------------------------------------------------------------------
 
     def dial(self, host: str, port: int) -> None:
-        """Connect; what comes of it shows in `step`."""
+        """Start connecting in the background; `step` reflects the progress."""
         self.step = advance(self.step, Answer.YES)
         is_name = not _is_ip_address(host)
         if not is_name:
@@ -108,7 +108,7 @@ class MasterLink(asyncio.Protocol):
         self.close(Ending.FAILED)
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """The connection stands."""
+        """Start the handshake, or defer it while the node is suspended."""
         self.transport = cast("asyncio.Transport", transport)
         if self._closed:
             self.transport.abort()
@@ -118,18 +118,18 @@ class MasterLink(asyncio.Protocol):
             self._greet()
 
     def _greet(self) -> None:
-        """Begin with a PING."""
+        """Send the initial PING."""
         self.last_io = self.node.loop_time()
         self.node.log.notice("Non blocking connect for SYNC fired the event.")
         self.step = advance(self.step, Answer.OPENED)
         self.say(b"PING")
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """The link is gone, by whatever cause."""
+        """Log the disconnect and close the link, unless received data is still unprocessed."""
         if self._closed:
             return
         if self.side.loading_task is not None or (self._held and self.node.asleep):
-            # What has come may be the last copy. Redis finds the end only behind it.
+            # The received data may be the last copy. Redis, too, sees EOF only after reading it.
             self._has_ended = True
             return
         log, ending = self.node.log, Ending.LOST
@@ -146,7 +146,7 @@ class MasterLink(asyncio.Protocol):
         self.close(ending)
 
     def close(self, ending: Ending) -> None:
-        """End the link, and tell the replica once."""
+        """Close the link and notify the replica side, only once."""
         if self._closed:
             return
         self._closed = True
@@ -162,7 +162,7 @@ class MasterLink(asyncio.Protocol):
 
     @property
     def closed(self) -> bool:
-        """Whether it has ended."""
+        """Whether the link is closed."""
         return self._closed
 
     def say(self, *words: bytes) -> None:
@@ -170,14 +170,14 @@ class MasterLink(asyncio.Protocol):
         self.write(bulks(words))
 
     def write(self, data: bytes) -> None:
-        """Send bytes to the master as they are."""
+        """Send raw bytes to the master."""
         if self.transport is not None and not self.transport.is_closing():
             self.transport.write(data)
 
-    # -- what comes ------------------------------------------------------------------------------
+    # -- incoming data ---------------------------------------------------------------------------
 
     def data_received(self, data: bytes) -> None:
-        """Bytes from the master."""
+        """Process bytes from the master, or buffer them while the node cannot."""
         self.last_io = self.node.loop_time()
         self.side.bytes_in += len(data)
         if not self._held and not self.side.must_wait(self):
@@ -188,7 +188,7 @@ class MasterLink(asyncio.Protocol):
             self.pause(paused=True)
 
     def resume(self) -> None:
-        """What has kept the node from listening may be over."""
+        """Process deferred input if the node is able to again."""
         if self._closed or self.side.must_wait(self):
             return
         if self._greets_later:
@@ -203,14 +203,14 @@ class MasterLink(asyncio.Protocol):
             self.connection_lost(None)
 
     def go_on(self, data: bytes) -> None:
-        """Read on after the data set; these bytes of the stream came with its end."""
+        """Resume reading after the RDB load, starting with the stream bytes that followed it."""
         self._held[:0] = data
         self.pause(paused=False)
         self.resume()
 
     @property
     def held_bytes(self) -> int:
-        """How much has come that nobody has looked at."""
+        """The number of bytes received but not yet processed."""
         return len(self._held)
 
     def _take(self, data: bytes) -> None:
@@ -229,7 +229,7 @@ class MasterLink(asyncio.Protocol):
                 self._answered(line)
 
     def _take_line(self, data: bytes) -> tuple[bytes | None, bytes]:
-        """A line and what follows it; None for the line while its end has not come."""
+        """Return the next line and the remaining bytes; the line is None while incomplete."""
         end = data.find(b"\n")
         if end < 0:
             self._line += data
@@ -268,7 +268,7 @@ class MasterLink(asyncio.Protocol):
         self._pass_over()
 
     def _introduce(self) -> None:
-        """Say who we are, all at once; the answers come in the order of the table."""
+        """Pipeline AUTH and the REPLCONF commands; the replies arrive in state order."""
         config = self.node.config
         if config.masterauth:
             user = [config.masteruser.encode()] if config.masteruser else []
@@ -281,7 +281,7 @@ class MasterLink(asyncio.Protocol):
         self.say(b"REPLCONF", b"capa", b"eof", b"capa", b"psync2")
 
     def _pass_over(self) -> None:
-        """Leave out the states whose question was not asked, and ask for the stream at the end."""
+        """Skip the states whose command was not sent, and send PSYNC on reaching its state."""
         config = self.node.config
         if self.step is Step.RECEIVE_AUTH and not config.masterauth:
             self.step = advance(self.step, Answer.YES)
@@ -323,7 +323,7 @@ class MasterLink(asyncio.Protocol):
             self.payload = Payload(self.node, "", 0)
             self.write(b"SYNC\r\n")
 
-    # -- the data set ----------------------------------------------------------------------------
+    # -- the RDB payload -------------------------------------------------------------------------
 
     def _begin_payload(self, line: bytes) -> None:
         assert self.payload is not None
@@ -346,17 +346,17 @@ class MasterLink(asyncio.Protocol):
             self.side.load(self, payload)
 
     def give_up(self, wrong: PayloadError) -> None:
-        """The data set is not to be had this time."""
+        """Log the error and close the link, abandoning this full sync."""
         self.node.log.warning(str(wrong))
         self.close(Ending.LIED if wrong.is_masters_fault else Ending.FAILED)
 
     def loaded(self) -> None:
-        """The data set is in place: follow the stream."""
+        """Switch to the replication stream once the data set is loaded."""
         self.step = advance(self.step, Answer.LOADED)
         self.payload = None
 
     def pause(self, *, paused: bool) -> None:
-        """Read nothing, or go on; the kernel keeps what comes."""
+        """Pause or resume reading; the kernel buffers incoming data meanwhile."""
         if self.transport is None or self.transport.is_closing() or paused == self._paused:
             return
         self._paused = paused
@@ -367,19 +367,19 @@ class MasterLink(asyncio.Protocol):
 
     @property
     def in_handshake(self) -> bool:
-        """Whether an answer is waited for."""
+        """Whether the link is waiting for a handshake reply."""
         return self.step in HANDSHAKE
 
 
 def _is_full_answer(words: list[str]) -> bool:
-    """Whether these are the words of a +FULLRESYNC: a replication ID and an offset."""
+    """Return whether a +FULLRESYNC reply has a valid replication ID and offset."""
     if len(words) != 3 or len(words[1]) != len(NO_ID) or not words[2].isdigit():
         return False
     return len(words[2]) <= _OFFSET_DIGITS and int(words[2]) <= OFFSET_MAX
 
 
 def _is_ip_address(host: str) -> bool:
-    """Whether a host is no name that has to be looked up."""
+    """Return whether the host is an IP address rather than a name to resolve."""
     for family in (socket.AF_INET, socket.AF_INET6):
         try:
             socket.inet_pton(family, host)

@@ -1,10 +1,10 @@
-"""The master's side: who the replicas are, what they get, and what they have acknowledged.
+"""The master side of replication: the replicas, the stream sent to them, and their ACKs.
 
-Every byte of the stream goes into the backlog and to each replica that is online. A replica that is
-still being sent the data set has the stream held back for it until it asks for it with its first
-acknowledgment. What is written in one turn of the event loop goes into the backlog in one piece,
-and to the replicas too, together with that of the next few turns while more keeps coming. Follows
-the part "MASTER" of `src/replication.c` of Redis 7.0, which sends in every turn.
+Every byte of the stream goes to the backlog and to each online replica. For a replica that is still
+receiving the RDB payload, the stream is buffered until its first ACK. The writes of one event loop
+iteration are added to the backlog as one chunk; under load, several iterations are batched into one
+socket write. Follows the "MASTER" section of `src/replication.c` of Redis 7.0, which writes in
+every iteration.
 """
 
 from __future__ import annotations
@@ -33,20 +33,20 @@ _AHEAD = (
     "Warning: replica {} tried to PSYNC with an offset that is greater than the master replication "
     "offset."
 )
-# For how many turns of a busy loop the stream may wait. With four, a SET of a master with a replica
-# costs 4 % more than of one without; with one, 13 %; with sixteen, no less than with four.
+# The most loop iterations to batch under load. With 4, a replica makes a SET on the master 4% more
+# expensive; with 1, 13%; 16 is no better than 4.
 TURNS_AT_ONCE = 4
-# How many pieces of the stream a turn must have added for it to be a busy one.
+# A loop iteration counts as busy if it added at least this many chunks to the stream.
 BUSY_PIECES = 4
 
 
 class MasterSide:
-    """The replicas of one node.
+    """Manages a node's replicas and feeds them the replication stream.
 
     Attributes:
-        full_syncs, partial_syncs, refused_partial_syncs: `sync_full` and its kin in INFO stats.
-        bytes_out: bytes sent to replicas, payloads among them.
-        good_replicas: how many replicas are online and have been heard of lately enough for
+        full_syncs, partial_syncs, refused_partial_syncs: The `sync_*` counters of INFO stats.
+        bytes_out: Bytes sent to replicas, including RDB payloads.
+        good_replicas: The number of online replicas whose lag is low enough to count for
             `min-replicas-to-write`.
     """
 
@@ -61,25 +61,25 @@ class MasterSide:
         self.full_syncs = self.partial_syncs = self.refused_partial_syncs = 0
         self.bytes_out = 0
         self.good_replicas = 0
-        # Of the stream: what came last, and what is in the backlog but was not sent yet.
+        # Stream chunks not yet in the backlog, and chunks in the backlog but not yet sent.
         self._fresh: list[bytes] = []
         self._unsent: list[bytes] = []
-        self._turns = 0  # how many turns what is unsent has seen; 0 when nothing waits
-        self._ticks = 1  # Redis has its first one, for nobody, as it starts
+        self._turns = 0  # age of the unsent data in loop iterations; 0 if none
+        self._ticks = 1  # Redis runs its first tick at startup, with no replicas
         self._alone_since = 0.0
         self.node.config.on_change("repl-backlog-size", self._resize_backlog)
 
     # -- the stream ----------------------------------------------------------------------------
 
     def feed(self, unit: Unit) -> None:
-        """Send on commands that this node has run by itself; a sink of its propagation."""
+        """Append commands that this node executed to the stream; a propagation sink."""
         self.feed_bytes(self.encoder.encode(unit))
 
     def feed_request(self, database: int, data: bytes) -> int:
-        """The same for one command that came as the stream has it; the offset after it."""
+        """Append one already encoded command to the stream, and return the new offset."""
         fresh = self._fresh
         if fresh and database == self.encoder.database:
-            fresh.append(data)  # `feed_bytes`, without the call
+            fresh.append(data)  # `feed_bytes`, inlined
             self.history.offset = offset = self.history.offset + len(data)
             return offset
         if database != self.encoder.database:
@@ -88,12 +88,12 @@ class MasterSide:
         return self.history.offset
 
     def replicate(self, words: Sequence[bytes]) -> None:
-        """Send on a command as it is, whatever it is (DEBUG REPLICATE)."""
+        """Append an arbitrary command to the stream (DEBUG REPLICATE)."""
         if not self.replication.is_replica:
             self.feed_bytes(bulks(words))
 
     def feed_bytes(self, data: bytes) -> None:
-        """Add to the stream: encoded commands, or what came from this node's own master."""
+        """Append bytes to the stream: encoded commands, or data from this node's own master."""
         if self._backlog is None:
             return
         if not self._turns:
@@ -103,11 +103,11 @@ class MasterSide:
         self.history.offset += len(data)
 
     def _turn(self) -> None:
-        """Hand on what was added, unless the last turn added much: then wait for the next one.
+        """Flush the stream, or defer that by one loop iteration if the last one was busy.
 
-        A write to a socket costs the master as much as two SETs. So what a busy loop adds within a
-        few turns goes out in one piece. Where little comes it goes out at once, as Redis has it: a
-        client that sees its reply and kills the master finds the write at the replica.
+        A socket write costs the master as much as two SETs, so a busy loop batches a few iterations
+        into one write. Under light load the data goes out immediately, as in Redis: a client that
+        gets its reply and then kills the master finds the write on the replica.
         """
         if self._turns < TURNS_AT_ONCE and len(self._fresh) >= BUSY_PIECES:
             self._turns += 1
@@ -119,12 +119,12 @@ class MasterSide:
 
     @property
     def backlog(self) -> Backlog | None:
-        """The last bytes of the stream; None until the first replica comes."""
+        """The replication backlog, or None until the first replica connects."""
         self._take_fresh()
         return self._backlog
 
     def _take_fresh(self) -> None:
-        """Put what came last into the backlog."""
+        """Move the pending chunks into the backlog and queue them for sending."""
         backlog, fresh = self._backlog, self._fresh
         if backlog is not None and fresh:
             data = fresh[0] if len(fresh) == 1 else b"".join(fresh)
@@ -135,7 +135,7 @@ class MasterSide:
                 backlog.trim()
 
     def flush(self) -> None:
-        """Hand what was added to the replicas."""
+        """Send the unsent part of the stream to the replicas."""
         backlog, unsent = self.backlog, self._unsent
         if backlog is None or not unsent:
             return
@@ -155,54 +155,54 @@ class MasterSide:
 
     @property
     def _most_unread(self) -> int:
-        unsent = sum(map(len, self._unsent))  # which they have yet to take, too
+        unsent = sum(map(len, self._unsent))  # the replicas have not read these either
         taking = [each for each in self.replicas.values() if each.takes_stream]
         return max([0, *(each.unread_bytes + unsent for each in taking)])
 
     @property
     def buffer_bytes(self) -> int:
-        """What of the stream is kept: the backlog, or more where a replica has yet to take more."""
+        """The stream bytes retained: the backlog size, or more if a replica lags further."""
         backlog = self.backlog
         return max(0 if backlog is None else len(backlog), self._most_unread)
 
     def trim_backlog(self) -> None:
-        """Let go of what nobody needs to be able to ask for."""
+        """Trim the backlog to its size, keeping what the replicas have not read."""
         backlog = self.backlog
         if backlog is not None:
             backlog.trim(self._most_unread)
 
     def create_backlog(self) -> None:
-        """Begin to keep the stream, from here on."""
+        """Create the backlog at the current offset, unless it exists."""
         if self._backlog is None:
             self._backlog = Backlog(self.node.config.repl_backlog_size, self.history.offset + 1)
             self.start_feeding()
 
     def free_backlog(self) -> None:
-        """Keep the stream no longer."""
+        """Flush the stream and drop the backlog."""
         self.flush()
         self._backlog = None
         self.stop_feeding()
 
     def start_feeding(self) -> None:
-        """What a master runs is its stream; a replica passes on that of its own master."""
+        """Subscribe to propagated commands if this node is a master with a backlog."""
         wanted = self._backlog is not None and not self.replication.is_replica
         if wanted and self.feed not in self.node.propagation.sinks:
             self.node.propagation.add(self.feed, REPLICAS, self.feed_request)
 
     def stop_feeding(self) -> None:
-        """The node is a replica now, or nobody listens: what it runs is sent to nobody."""
+        """Unsubscribe from propagated commands, on demotion or when the backlog is freed."""
         if self.feed in self.node.propagation.sinks:
             self.node.propagation.remove(self.feed)
 
     # -- synchronization -------------------------------------------------------------------------
 
     def try_to_continue(self, replica: Replica, asked_id: str, asked: int) -> bytes | None:
-        """The reply to a PSYNC that needs no data set, the stream after it; None if it does.
+        """Return +CONTINUE and the missing stream bytes, or None if a full sync is needed.
 
         Args:
-            replica: who asks.
-            asked_id: the replication ID that it knows; "?" for none.
-            asked: the offset of the next byte that it wants.
+            replica: The replica that sent PSYNC.
+            asked_id: Its replication ID, or "?" if it has none.
+            asked: The offset of the next byte that it needs.
         """
         self.flush()
         log, backlog = self.node.log, self.backlog
@@ -234,12 +234,12 @@ class MasterSide:
         return simple(answer.encode()) + rest
 
     def synchronize_fully(self, replica: Replica) -> None:
-        """A replica needs the data set."""
+        """Register a replica and queue it for a full sync."""
         self.flush()
         self.full_syncs += 1
         self._admit(replica, State.WAIT_START)
         if len(self.replicas) == 1 and self.backlog is None:
-            # Nobody can know the history so far: a new one tells apart what was never sent.
+            # Use a new replication ID, because the writes so far were never part of a stream.
             self.history.begin_new(self.node.random)
             self.create_backlog()
             self.node.log.notice(
@@ -249,7 +249,7 @@ class MasterSide:
         self.transfers.admit(replica)
 
     def record_of(self, client: Client) -> Replica:
-        """What is known of a client that behaves as a replica; begun when it first does."""
+        """Return the client's replica record, creating it on first use."""
         if client.replica is None:
             client.replica = Replica(client)
         return client.replica
@@ -261,7 +261,7 @@ class MasterSide:
         replica.client.refresh()
 
     def forget(self, client: Client) -> None:
-        """A connection is gone."""
+        """Remove a disconnected client's replica, if it was one."""
         replica = self.replicas.pop(client, None)
         if replica is None:
             return
@@ -273,11 +273,11 @@ class MasterSide:
         self.count_good_replicas()
 
     def note_alone(self) -> None:
-        """From now on it counts how long no replica is there."""
+        """Start the `repl-backlog-ttl` countdown."""
         self._alone_since = self.node.loop_time()
 
     def disconnect_talker(self, client: Client, reply: Reply) -> None:
-        """A replica has sent a command that is answered, for which there is no place."""
+        """Disconnect a replica whose command produced a reply, which would corrupt the stream."""
         name = "<unknown>" if client.executing is None else client.executing.name
         self.node.log.warning(
             f"Replica generated a reply to command '{name}', disconnecting it: {describe(client)}"
@@ -288,11 +288,11 @@ class MasterSide:
                 f"== CRITICAL == This master is sending an error to its replica: '{text}' after "
                 f"processing the command '{name}'"
             )
-        client.close_after_reply = True  # nothing that came with it is run
+        client.close_after_reply = True  # skip the commands pipelined after it
         self.node.close(client)
 
     def disconnect_replicas(self) -> None:
-        """End the connections of all replicas; they will come back and ask with PSYNC."""
+        """Disconnect all replicas; they will reconnect and send PSYNC."""
         self.flush()
         for client in list(self.replicas):
             self.node.close(client)
@@ -300,7 +300,7 @@ class MasterSide:
     # -- acknowledgments -------------------------------------------------------------------------
 
     def acknowledge(self, client: Client, offset: int) -> None:
-        """REPLCONF ACK: a replica has taken in the stream up to an offset."""
+        """Handle REPLCONF ACK: record the offset that a replica has processed."""
         replica = self.replicas.get(client)
         if replica is None:
             return
@@ -312,7 +312,7 @@ class MasterSide:
         self.replication.failover.check_soon()
 
     def start_streaming(self, replica: Replica) -> None:
-        """A replica has the data set: send it what was held, and from now on what comes."""
+        """Send a synced replica its buffered stream, and stream to it directly from here on."""
         self.flush()
         replica.streaming = True
         held = replica.take_held()
@@ -321,18 +321,18 @@ class MasterSide:
             replica.session.write(held)
 
     def ask_for_acknowledgments(self) -> None:
-        """Have every replica say how far it is, once for all who wait (REPLCONF GETACK)."""
+        """Send one REPLCONF GETACK to all replicas, on behalf of all clients in WAIT."""
         self.feed_bytes(GETACK)
 
     def acknowledged_by(self, offset: int) -> int:
-        """How many replicas have taken in the stream up to an offset."""
+        """Return the number of online replicas that have acknowledged an offset."""
         return sum(
             replica.state is State.ONLINE and replica.acked >= offset
             for replica in self.replicas.values()
         )
 
     def count_good_replicas(self) -> None:
-        """Count the replicas that `min-replicas-to-write` can rely on."""
+        """Update `good_replicas`, the count that `min-replicas-to-write` checks."""
         config = self.node.config
         if not config.min_replicas_to_write or not config.min_replicas_max_lag:
             return
@@ -343,14 +343,14 @@ class MasterSide:
         if self.good_replicas != before:
             self.node.refresh()
 
-    # -- time ------------------------------------------------------------------------------------
+    # -- periodic work ---------------------------------------------------------------------------
 
     def tick(self) -> None:
-        """Once a second."""
+        """Run the once-per-second work: PINGs, timeouts, backlog expiry and delayed syncs."""
         now, config = self.node.loop_time(), self.node.config
         is_due = self._ticks % config.repl_ping_replica_period == 0
         self._ticks += 1
-        # While a failover with a time limit waits, nothing is to move the goal.
+        # Send no PING during a failover with a timeout: it would move the offset to catch up with.
         stands = self.replication.failover.has_time_limit and self.node.pause_mode()
         if is_due and self.replicas and not self.replication.is_replica and not stands:
             self.feed_bytes(PING)
@@ -359,7 +359,7 @@ class MasterSide:
         ttl = config.repl_backlog_ttl
         lonely = not self.replicas and ttl and not self.replication.is_replica
         if lonely and self.backlog is not None and now - self._alone_since > ttl:
-            # Who comes back now must not be taken for one who knows the stream since then.
+            # Change the ID, so that a returning replica cannot PSYNC across the unrecorded writes.
             self.history.begin_new(self.node.random)
             self.free_backlog()
             self.node.log.notice(
@@ -370,7 +370,7 @@ class MasterSide:
         self.count_good_replicas()
 
     def _mind(self, replica: Replica, now: float) -> None:
-        """Keep a waiting replica's patience up; end a connection that has been silent too long."""
+        """Send a newline keepalive to a waiting replica, or disconnect one that timed out."""
         timeout, to_socket = self.node.config.repl_timeout, self.transfers.target == "socket"
         if replica.state is State.ONLINE:
             if replica.psync and now - replica.heard_at > timeout:
@@ -391,7 +391,7 @@ class MasterSide:
                 self.node.close(replica.client)
 
     def online(self) -> Iterator[Replica]:
-        """The replicas that follow the stream."""
+        """Iterate over the replicas in the online state."""
         return (each for each in self.replicas.values() if each.state is State.ONLINE)
 
     def _resize_backlog(self) -> None:

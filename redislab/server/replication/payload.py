@@ -1,10 +1,10 @@
-"""The data set on its way to a replica: `$<length>` or `$EOF:<mark>`, and an RDB file.
+"""Receive the RDB payload of a full sync: `$<length>` or `$EOF:<mark>`, then an RDB file.
 
-With `repl-diskless-load disabled`, the default, it is kept in a file in the node's directory, which
-then takes the place of its own RDB file, and is read from there; otherwise it is read as it comes.
-Either way the data are built beside those of the replica, which are not touched before all has come
-and has been read without a fault: where Redis would stand there with nothing, we go on with what we
-had. Follows `readSyncBulkPayload` in `src/replication.c` of Redis 7.0.
+With `repl-diskless-load disabled`, the default, the payload is written to a temporary file that
+replaces the node's RDB file, and is loaded from there; otherwise it is parsed as it arrives. Either
+way it is loaded next to the replica's current data, which is replaced only after a complete and
+successful load. A failed load keeps the old data, where Redis would be left empty. Follows
+`readSyncBulkPayload` in `src/replication.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -25,7 +25,7 @@ if TYPE_CHECKING:
 _MARK_BYTES = 40
 _READ_BYTES = 64 * 1024
 _SLOW_READ_BYTES = 4 * 1024
-# No file and no address space is larger: who announces more does not mean it.
+# Larger than any file or address space, so a greater announced length is bogus.
 LENGTH_MAX = 2**48
 _BAD_PROTOCOL = (
     "Bad protocol from MASTER, the first byte is not '$' (we received '{}'), are you sure the host "
@@ -44,10 +44,10 @@ _NOT_LOADED = "Failed trying to load the MASTER synchronization DB from {}: {}"
 
 
 class PayloadError(Exception):
-    """The data set cannot be had; the message is the line for the log.
+    """The RDB payload could not be received or loaded; the message is the log line.
 
     Attributes:
-        is_masters_fault: the master has sent what is none; asking again will hardly help.
+        is_masters_fault: Whether the master sent invalid data, so a retry is unlikely to help.
     """
 
     def __init__(self, message: str, *, is_masters_fault: bool = True) -> None:
@@ -56,21 +56,21 @@ class PayloadError(Exception):
 
 
 class Payload:
-    """A data set that is being received.
+    """An RDB payload that is being received.
 
     Args:
-        node: the replica.
-        history: the replication ID of the stream that follows it; empty after SYNC.
-        offset: where in that history the data set is.
+        node: The replica.
+        history: The replication ID of the stream that follows; empty after SYNC.
+        offset: The replication offset of the snapshot.
 
     Attributes:
-        to_disk: it is kept in a file before it is read.
-        swaps: the present data are served until it is read (`repl-diskless-load swapdb`).
-        is_marked: its end is marked, and its length not known.
-        begun: its length or its mark is known.
-        received: bytes of the data set so far, the mark among them.
-        length: bytes of it in all: -1 before that is known, 0 where it never is.
-        rest: what came after its end, which is the stream already.
+        to_disk: Whether the payload is written to a file before it is loaded.
+        swaps: Whether the old data is served during the load (`repl-diskless-load swapdb`).
+        has_eof_mark: Whether the payload ends with an EOF mark instead of having a known length.
+        begun: Whether the header with the length or mark has arrived.
+        received: The payload bytes received so far, including the mark.
+        length: The total length; -1 before the header, 0 with an EOF mark.
+        rest: The bytes after the payload, which belong to the stream.
     """
 
     def __init__(self, node: Node, history: str, offset: int) -> None:
@@ -93,10 +93,10 @@ class Payload:
         self._is_temporary = True
 
     def begin(self, line: bytes) -> None:
-        """The line before the data.
+        """Parse the header line that precedes the payload.
 
         Raises:
-            PayloadError: it announces none, or there is no place to put it.
+            PayloadError: The header is invalid, or the temporary file cannot be created.
         """
         text = line.decode("utf-8", "replace")
         if line.startswith(b"-"):
@@ -132,10 +132,10 @@ class Payload:
             raise PayloadError(_NO_FILE.format(_reason(failure)), is_masters_fault=False) from None
 
     def take(self, data: bytes) -> bool:
-        """Add a piece; whether the data set is complete.
+        """Add a chunk, and return whether the payload is complete.
 
         Raises:
-            PayloadError: it is no data set, or it cannot be written to the disk.
+            PayloadError: The data is invalid or cannot be written to disk.
         """
         if not self.is_marked:
             missing = self.length - self.received
@@ -148,14 +148,14 @@ class Payload:
             raise PayloadError(_BAD_MARK)
         if not self.to_disk:
             return self._take_to_parser(data)
-        # The mark is not part of the data: hold back what may be its beginning.
+        # The mark is not part of the data, so hold back the bytes that might be its start.
         data = self._tail + data
         self._tail = data[-_MARK_BYTES:]
         self._keep(data[:-_MARK_BYTES])
         return self._tail == self._mark
 
     def _take_to_parser(self, data: bytes) -> bool:
-        """Read a piece; what follows the end of the data must be the mark."""
+        """Parse a chunk, and check that the EOF mark follows the end of the RDB data."""
         is_behind = self.loader.done
         if not is_behind:
             self._keep(data)
@@ -172,7 +172,7 @@ class Payload:
             self._read(data)
             return
         if len(self._head) < HEADER_BYTES:
-            # What is no RDB file at all is not collected until its end, which may never come.
+            # Reject a bad signature early instead of waiting for an end that may never come.
             self._head = (self._head + data)[:HEADER_BYTES]
             if not any(self._head.startswith(magic[: len(self._head)]) for magic in MAGICS):
                 raise self._not_loaded("Wrong signature trying to load DB from file")
@@ -194,10 +194,10 @@ class Payload:
         return PayloadError(_NOT_LOADED.format("disk" if self.to_disk else "socket", reason))
 
     async def settle(self) -> None:
-        """Let a file take the place of the node's own RDB file, on the medium.
+        """Fsync the temporary file and durably rename it to the node's RDB file.
 
         Raises:
-            PayloadError: it cannot.
+            PayloadError: The fsync or the rename failed.
         """
         if self._file is None:
             return
@@ -216,13 +216,13 @@ class Payload:
             raise PayloadError(message, is_masters_fault=False) from None
 
     def load(self) -> Iterator[int]:
-        """Read what is on the disk, a piece a step; the last step is the end of the data.
+        """Load the file from disk, one chunk per iteration, and verify that it is complete.
 
         Yields:
-            How many bytes the piece has had.
+            The size of each chunk in bytes.
 
         Raises:
-            PayloadError: it is damaged, or cannot be read.
+            PayloadError: The file is corrupt or unreadable.
         """
         if self._file is not None:
             try:
@@ -245,13 +245,13 @@ class Payload:
             raise self._not_loaded("there is more than the data set")
 
     def take_over(self) -> Sequence[Keyspace]:
-        """Let the data take the place of those of the node.
+        """Replace the node's data with the loaded data.
 
         Returns:
-            The databases that were the node's until now.
+            The node's previous databases.
 
         Raises:
-            PayloadError: they cannot.
+            PayloadError: A function library failed to load.
         """
         try:
             return self.loader.take_over()
@@ -259,7 +259,7 @@ class Payload:
             raise self._not_loaded(str(damage)) from None
 
     def discard(self) -> None:
-        """Forget it, and take a file that was not finished away."""
+        """Abandon the payload and delete the temporary file, if any."""
         self.loader.forget()
         if self._file is None:
             return
@@ -269,7 +269,7 @@ class Payload:
             self._unlink()
 
     def remove_file(self) -> None:
-        """Take away the file that has taken the place of the node's own."""
+        """Delete the received file after it has replaced the node's RDB file."""
         if self.to_disk and not self._is_temporary:
             self._unlink()
 

@@ -1,4 +1,4 @@
-"""What a master knows of one replica (`SLAVE_STATE_...` in `src/server.h` of Redis 7.0)."""
+"""A master's record of one replica (`SLAVE_STATE_...` in `src/server.h` of Redis 7.0)."""
 
 from __future__ import annotations
 
@@ -11,17 +11,17 @@ if TYPE_CHECKING:
 
 
 class State(Enum):
-    """How far a master is with a replica."""
+    """The sync state of a replica, as seen by its master."""
 
-    NONE = "none"  # it has said REPLCONF, but not PSYNC
+    NONE = "none"  # has sent REPLCONF, but not PSYNC
     WAIT_START = "wait for an image to be begun"
-    WAIT_END = "wait for the image to be made"  # or sent, where it goes straight to the socket
+    WAIT_END = "wait for the image to be made"  # or sent, in a diskless sync
     SENDING = "is sent the image from the disk"
     TRANSMITTED = "has the image and wants no more"
     ONLINE = "online"
 
 
-# What INFO calls these states (`replstateToString`).
+# The names of these states in INFO (`replstateToString`).
 _SHOWN = {
     State.WAIT_START: "wait_bgsave",
     State.WAIT_END: "wait_bgsave",
@@ -31,21 +31,21 @@ _SHOWN = {
 
 
 class Replica:
-    """One replica of a node.
+    """A master's record of one replica.
 
     Attributes:
-        announced_host, port: where it listens, as it says itself; "" and 0 as long as it has not.
-        takes_eof: it can read a payload whose length is not known beforehand (capa eof).
-        knows_psync2: it understands `+CONTINUE` with a new replication ID (capa psync2).
-        psync: it asked with PSYNC, and so will acknowledge; not with the SYNC of old.
-        only_rdb: it wants the data set and nothing else (`redis-cli --rdb`).
-        without: what it does not want of the data set: "data", "functions".
-        streaming: it gets the stream as it comes; before that, the stream is held for it.
-        first_offset: where the data set stands in the stream that it is sent.
-        acked: the offset it has acknowledged.
-        acked_at: when it did so last, on the loop's clock.
-        asked_at: when it asked for synchronization.
-        stuck_since: since when it has not taken what it was sent of the data set; None if it has.
+        announced_host, port: The listening address from REPLCONF; "" and 0 until announced.
+        supports_eof: Whether it can read a payload of unknown length (capa eof).
+        supports_psync2: Whether it accepts `+CONTINUE` with a new replication ID (capa psync2).
+        psync: Whether it used PSYNC rather than the legacy SYNC, and so will send ACKs.
+        only_rdb: Whether it wants only the RDB payload (`redis-cli --rdb`).
+        excluded: The parts to filter out of the payload: "data", "functions".
+        streaming: Whether the stream is sent to it directly instead of being buffered.
+        first_offset: The replication offset of the snapshot that it is sent.
+        acked: The highest offset that it has acknowledged.
+        acked_at: The loop time of its last ACK.
+        sync_requested_at: The loop time at which it requested a sync.
+        stuck_since: The loop time since which it has not read the payload; None if it keeps up.
     """
 
     def __init__(self, client: Client) -> None:
@@ -67,19 +67,19 @@ class Replica:
 
     @property
     def session(self) -> Session:
-        """Its connection."""
+        """The replica's connection."""
         session = self.client.session
         assert session is not None, "a replica has a connection"
         return session
 
     @property
     def host(self) -> str:
-        """Where it is: what it announces, or where it comes from."""
+        """The replica's announced host, or else the peer address of its connection."""
         return self.announced_host or self.client.address.rpartition(":")[0].strip("[]")
 
     @property
     def address(self) -> str:
-        """Host and port, as the log names it (`replicationGetSlaveName`)."""
+        """The replica's host and port as written in the log (`replicationGetSlaveName`)."""
         if not self.port:
             return f"{self.host}:<unknown-replica-port>"
         host = f"[{self.host}]" if ":" in self.host else self.host
@@ -87,46 +87,46 @@ class Replica:
 
     @property
     def shown_state(self) -> str:
-        """Its state as INFO shows it; empty for one that INFO leaves out."""
+        """The state name in INFO; empty if INFO omits this replica."""
         return _SHOWN.get(self.state, "")
 
     @property
     def heard_at(self) -> float:
-        """When a word of it came last, on the loop's clock; while it loads it sends empty lines."""
+        """The loop time of the replica's last input; it sends newlines while loading."""
         return max(self.acked_at, self.client.last_used)
 
     def is_at(self, host: str, port: int) -> bool:
-        """Whether it listens there."""
+        """Return whether the replica listens on this host and port."""
         return self.host.lower() == host.lower() and self.port == port
 
     @property
     def takes_stream(self) -> bool:
-        """Whether the stream is for it: not before its transfer is planned, nor if that is all."""
+        """Whether the replica gets the stream: its snapshot has started and it is not RDB-only."""
         return not self.only_rdb and self.state is not State.WAIT_START
 
     def hold(self, data: bytes) -> None:
-        """Keep a part of the stream for it."""
+        """Buffer a part of the stream until the replica is ready for it."""
         self._held.append(data)
         self.held_bytes += len(data)
 
     def hold_as(self, other: Replica) -> None:
-        """Keep the same part of the stream as for another one."""
+        """Copy another replica's buffered stream."""
         self._held = list(other._held)
         self.held_bytes = other.held_bytes
 
     def take_held(self) -> bytes:
-        """What was kept, to be sent now."""
+        """Return the buffered stream and clear the buffer."""
         held, self._held = b"".join(self._held), []
         self.held_bytes = 0
         return held
 
     @property
     def unread_bytes(self) -> int:
-        """How much of the stream it has yet to take."""
+        """The number of stream bytes that the replica has not read yet."""
         return self.held_bytes + self.session.transport.get_write_buffer_size()
 
     def lag(self, now: float) -> int:
-        """Whole seconds since it was heard of; 0 while it is not online."""
+        """Return the whole seconds since the replica's last input, or 0 if it is not online."""
         return int(now - self.heard_at) if self.state is State.ONLINE else 0
 
     def __repr__(self) -> str:

@@ -1,11 +1,11 @@
-"""The replica's side: following a master, coming back to it, and what is served meanwhile.
+"""The replica side of replication: syncing with a master, reconnecting and loading its data.
 
-The link to the master (`link.py`) meets it and brings the data set and the stream; here is decided
-what is asked for, what is done with what comes, and when to try again. A replica that loses its
-link keeps its place in the history, and asks to go on from there. Follows the part "SLAVE" of
-`src/replication.c` of Redis 7.0, but for one thing: a master that again and again sends no whole
-data set, or what makes no sense, is asked after a second, then after two, four, and so on, where
-Redis would ask at once.
+The link (`link.py`) performs the handshake and delivers the RDB payload and the stream. This module
+decides what to request, what to do with the data, and when to retry. A replica that loses its link
+keeps its replication ID and offset and tries a partial resync. Follows the "SLAVE" section of
+`src/replication.c` of Redis 7.0, with one difference: if a master repeatedly sends incomplete
+payloads or invalid data, the replica backs off exponentially (1, 2, 4... seconds), where Redis
+retries immediately.
 """
 
 from __future__ import annotations
@@ -28,11 +28,11 @@ if TYPE_CHECKING:
     from redislab.server.replication.payload import Payload
     from redislab.server.replication.replication import Replication
 
-_BACK_OFF_MAX_SECONDS = 60.0  # for a master that makes no sense
-_BACK_OFF_LOST_MAX_SECONDS = 8.0  # for a link that does not hold
+_BACK_OFF_MAX_SECONDS = 60.0  # after protocol errors
+_BACK_OFF_LOST_MAX_SECONDS = 8.0  # after dropped connections
 _HELD_LEAST_SECONDS = 0.01
-_UNSEEN_MAX = 1 << 18  # bytes that are loaded at a time
-_TRUSTED_AFTER_SECONDS = 10.0  # of following a stream without trouble
+_UNSEEN_MAX = 1 << 18  # bytes loaded before yielding to the event loop
+_TRUSTED_AFTER_SECONDS = 10.0  # of streaming without a failure
 _TIMEOUT_IN_TRANSFER = (
     "Timeout receiving bulk data from MASTER... If the problem persists try to set the "
     "'repl-timeout' parameter in redis.conf to a larger value."
@@ -40,17 +40,17 @@ _TIMEOUT_IN_TRANSFER = (
 
 
 class ReplicaSide:
-    """A node as a replica.
+    """A node's state and behavior as a replica.
 
     Attributes:
-        master: host and port of the master; None for a node that is one.
-        link: the present connection, or attempt at one.
-        applier: the master as a client, present or past; None if no stream is known.
-        bytes_in: bytes from masters, payloads among them.
-        errors: how many commands of masters have failed here.
-        down_since: when the link was lost, on the loop's clock; None if none has been.
-        loading: "sync" while a data set is loaded and nobody is served, "async" if they are.
-        loading_task: what reads a data set from the disk.
+        master: Host and port of the master; None if this node is a master.
+        link: The current connection or connection attempt.
+        applier: The current or cached master client; None if there is no cached master.
+        bytes_in: Bytes received from masters, including RDB payloads.
+        errors: The number of commands from masters that failed here.
+        down_since: The loop time at which the link was lost; None if it was not.
+        loading: "sync" during a load that blocks clients, "async" during one that does not.
+        loading_task: The task that loads a received payload.
     """
 
     def __init__(self, replication: Replication) -> None:
@@ -71,36 +71,36 @@ class ReplicaSide:
 
     @property
     def connected(self) -> bool:
-        """Whether it follows its master's stream."""
+        """Whether the link is up and receiving the master's stream."""
         return self.link is not None and self.link.step is Step.CONNECTED
 
     @property
     def step(self) -> Step:
-        """How far it is with its master."""
+        """The state of the link to the master."""
         if self.master is None:
             return Step.NONE
         return Step.CONNECT if self.link is None else self.link.step
 
     @property
     def state_name(self) -> str:
-        """How far it is with its master, as ROLE names it."""
+        """The state of the link, as ROLE reports it."""
         if self.link is not None and self.link.in_handshake:
             return "handshake"
         return {Step.TRANSFER: "sync"}.get(self.step, self.step.value)
 
     @property
     def knows_history(self) -> bool:
-        """Whether it has a place in some history that it can ask to go on from."""
+        """Whether the replica has a replication ID and offset for a partial resync."""
         return self.applier is not None and self._speaks_psync
 
     @property
     def database(self) -> int | None:
-        """The database that the stream is in, None if no stream is known."""
+        """The database selected in the stream, or None if there is no cached master."""
         return None if self.applier is None else self.applier.client.db.index
 
     @property
     def unapplied_bytes(self) -> int:
-        """How much of the stream has come and is not applied."""
+        """The number of stream bytes received but not yet applied."""
         if self.applier is None or self.link is None or not self.connected:
             return 0
         return self.applier.unapplied + self.link.held_bytes
@@ -110,22 +110,22 @@ class ReplicaSide:
         """The connection to the master."""
         return None if self.link is None else self.link.transport
 
-    # -- whom to follow --------------------------------------------------------------------------
+    # -- setting the master ----------------------------------------------------------------------
 
     def follow(self, host: str, port: int) -> None:
-        """Follow this master from now on."""
+        """Set the master and connect to it."""
         self.master = (host, port)
         self._troubles, self._not_before = 0, float("-inf")
         self.connect("Connecting to MASTER {}:{}")
 
     def leave(self) -> None:
-        """Follow nobody."""
+        """Unset the master and close the link."""
         self.master = None
         if self.link is not None:
             self.link.close(Ending.LOST)
 
     def know_history(self, database: int = 0) -> None:
-        """The node's own history may be one that a master can go on with."""
+        """Create a cached master from the node's own ID and offset, to allow a partial resync."""
         self.node.log.notice(
             "Before turning into a replica, using my own master parameters to synthesize a cached "
             "master: I may be able to synchronize with the new master with just a partial transfer."
@@ -134,13 +134,13 @@ class ReplicaSide:
         self._speaks_psync = self._is_heard = True
 
     def forget_history(self) -> None:
-        """What is known of a master's stream is of no use any more."""
+        """Discard the cached master, which rules out a partial resync."""
         if self.applier is not None:
             self.node.log.notice("Discarding previously cached master state.")
             self.applier = None
 
     def connect(self, line: str) -> None:
-        """Try to reach the master; the line is for the log."""
+        """Start connecting to the master, and log `log_format` with its host and port."""
         if self.master is None or self.link is not None or self.node.stopping:
             return
         if not self.replication.started:
@@ -153,7 +153,7 @@ class ReplicaSide:
         self.link.dial(host, port)
 
     def link_lost(self, link: MasterLink, was: Step, ending: Ending) -> None:
-        """A link has ended: try again at once, in a second, or later, as it was lost."""
+        """Handle a closed link: reconnect now, on the next tick, or after a backoff."""
         if link is not self.link:
             return
         self.link = None
@@ -185,7 +185,7 @@ class ReplicaSide:
         self.node.refresh()
 
     def _back_off(self, seconds: float) -> None:
-        """Give a master that sends no data set, or what makes no sense, some time."""
+        """Delay the next attempt after an incomplete payload or invalid data."""
         self._troubles += 1
         self._not_before = self.node.loop_time() + seconds
         if self.master is not None and seconds:
@@ -201,14 +201,14 @@ class ReplicaSide:
             self.connect("Connecting to MASTER {}:{}")
 
     def forget(self, client: Client) -> None:
-        """A client is gone; it may be the master (CLIENT KILL)."""
+        """Close the link if the removed client is the master (CLIENT KILL)."""
         if self.applier is not None and client is self.applier.client and self.link is not None:
             self.link.close(Ending.LOST)
 
     # -- the handshake ---------------------------------------------------------------------------
 
     def request(self) -> tuple[bytes, ...]:
-        """What to ask the master for: the rest of the stream, or everything."""
+        """Return the PSYNC command to send, for a partial resync if possible."""
         log, history = self.node.log, self.history
         more = (b"FAILOVER",) if self.replication.failover.is_in_progress else ()
         if not self.knows_history:
@@ -219,35 +219,35 @@ class ReplicaSide:
         return (b"PSYNC", history.id.encode(), b"%d" % wanted, *more)
 
     def continue_with(self, link: MasterLink, replication_id: str) -> None:
-        """The master goes on where we stopped."""
+        """Handle +CONTINUE: resume the stream at the current offset."""
         log, masterside = self.node.log, self.replication.masterside
         assert self.applier is not None, "there is a place to go on from"
         log.notice("Successful partial resynchronization with master.")
         if len(replication_id) == len(self.history.id) and replication_id != self.history.id:
             log.warning(f"Master replication ID changed to {replication_id}")
             self.history.rename(replication_id)
-            # Those who follow us must learn the new name as well.
+            # Sub-replicas must reconnect to learn the new replication ID.
             masterside.disconnect_replicas()
         masterside.create_backlog()
         self._begin_stream(link)
         log.notice("MASTER <-> REPLICA sync: Master accepted a Partial Resynchronization.")
 
-    # -- the data set ----------------------------------------------------------------------------
+    # -- the RDB payload -------------------------------------------------------------------------
 
     def begin_load(self, payload: Payload) -> None:
-        """A data set begins to come: what is read at once is loaded from here on."""
+        """Enter the loading state if the incoming payload is parsed as it arrives."""
         if not payload.to_disk:
             self.node.log.notice("MASTER <-> REPLICA sync: Loading DB in memory")
             is_same = payload.history == self.history.id
             self._set_loading("async" if payload.swaps and is_same else "sync")
 
     def load(self, link: MasterLink, payload: Payload) -> None:
-        """Load a data set that has come whole."""
+        """Start loading a fully received payload."""
         link.pause(paused=True)
         self.loading_task = self.node.loop.create_task(self._load(link, payload), name="load")
 
     async def _load(self, link: MasterLink, payload: Payload) -> None:
-        """Read the data set beside the present data, and change over once all of it is read."""
+        """Load the payload next to the current data, and swap it in once it is complete."""
         node, log = self.node, self.node.log
         try:
             self._stop_saving(tell=payload.to_disk)
@@ -278,7 +278,7 @@ class ReplicaSide:
         link.go_on(payload.rest)
 
     async def _read(self, payload: Payload) -> None:
-        """Read it from the disk. Of a small one nobody notices that nobody was served."""
+        """Load the payload from disk, yielding to the event loop unless it is small."""
         config, unseen, keys = self.node.config, 0, 0
         for size in payload.load():
             unseen += size
@@ -290,7 +290,7 @@ class ReplicaSide:
                 await asyncio.sleep(0)
 
     def _stop_saving(self, *, tell: bool) -> None:
-        """What is being saved is old, and must not take the place of what has come."""
+        """Cancel background saves, whose stale data must not overwrite the received file."""
         persistence, log = self.node.persistence, self.node.log
         if tell and persistence.active == RDB:
             log.notice(
@@ -302,16 +302,16 @@ class ReplicaSide:
         self.replication.masterside.transfers.end()
 
     def restart_append_only_file(self) -> None:
-        """Begin a new append-only file with the data as they are now, if there is to be one."""
+        """Start a new AOF from the current data, if `appendonly` is enabled."""
         persistence = self.node.persistence
         if self.node.config.appendonly and persistence.aof.state is State.OFF:
             persistence.rewriting.switch_on()
 
     def _change_over(self, payload: Payload, line: str) -> None:
-        """Let the data set take the place of the present data, and its history of theirs.
+        """Replace the node's data, replication ID and offset with those of the payload.
 
         Raises:
-            PayloadError: it cannot; everything is as it was.
+            PayloadError: The swap failed; the node is unchanged.
         """
         node, masterside = self.node, self.replication.masterside
         old = payload.take_over()
@@ -321,18 +321,18 @@ class ReplicaSide:
         if node.persistence.aof.state is not State.OFF:
             node.persistence.rewriting.switch_off()
         self.forget_history()
-        # Our own replicas have to begin anew as well.
+        # Sub-replicas need a full sync too.
         masterside.disconnect_replicas()
         masterside.free_backlog()
         node.log.notice(line)
         if payload.history:
             self.history.adopt(payload.history, payload.offset)
         else:
-            # A master of old has no history that could be named.
+            # A pre-PSYNC master has no replication ID.
             self.history.begin_new(node.random)
         masterside.create_backlog()
         self._speaks_psync = bool(payload.history)
-        # After a mark even one of old has to hear of us, and may have missed the first word.
+        # After an EOF mark, even a pre-PSYNC master needs ACKs, and it may have missed the first.
         self._is_heard = self._speaks_psync or payload.is_marked
         self.applier = Applier(node, masterside, payload.loader.stream_database)
         if not payload.to_disk:
@@ -368,7 +368,7 @@ class ReplicaSide:
         self.node.refresh()
 
     def receive(self, link: MasterLink, data: bytes) -> None:
-        """A piece of the stream."""
+        """Apply a chunk of the stream, and close the link on a protocol error."""
         applier = self.applier
         assert applier is not None, "a stream is followed"
         wrong = applier.take(data, self.acknowledge_at)
@@ -380,7 +380,7 @@ class ReplicaSide:
             link.close(Ending.LIED)
 
     def must_wait(self, link: MasterLink) -> bool:
-        """Whether the node cannot listen to its master now, as it cannot listen to clients."""
+        """Return whether input from the master must wait, as input from clients does."""
         node = self.node
         if node.asleep:
             return True
@@ -390,23 +390,23 @@ class ReplicaSide:
         return is_busy or (link.step is Step.CONNECTED and bool(node.pause_mode()))
 
     def resume(self) -> None:
-        """What has held the node back is over."""
+        """Process the master's input that was deferred while the node was blocked."""
         if self.link is not None:
             self.link.resume()
 
     def acknowledge(self) -> None:
-        """Tell the master how far we are."""
+        """Send REPLCONF ACK with the current offset."""
         self.acknowledge_at(self.history.offset)
 
     def acknowledge_at(self, offset: int) -> None:
-        """Tell the master that we have taken in the stream up to an offset."""
+        """Send REPLCONF ACK with the given offset."""
         if self.link is not None and self.connected:
             self.link.say(b"REPLCONF", b"ACK", b"%d" % offset)
 
-    # -- time ------------------------------------------------------------------------------------
+    # -- periodic work ---------------------------------------------------------------------------
 
     def tick(self) -> None:
-        """Once a second."""
+        """Run the once-per-second work: timeouts, reconnects, keepalives and ACKs."""
         if self.master is None:
             return
         now = self.node.loop_time()
@@ -422,7 +422,7 @@ class ReplicaSide:
             self.acknowledge()
 
     def _mind(self, link: MasterLink, now: float) -> None:
-        """End a link on which nothing has come for too long."""
+        """Close the link if it has been silent for longer than `repl-timeout`."""
         if now - link.last_io <= self.node.config.repl_timeout or self.loading_task is not None:
             return
         if link.step is Step.CONNECTED:
@@ -434,7 +434,7 @@ class ReplicaSide:
         link.close(Ending.LOST)
 
     def stop(self) -> None:
-        """The node ends."""
+        """Close the link and cancel any load at shutdown."""
         self.master = None
         if self.link is not None:
             self.link.close(Ending.LOST)

@@ -1,9 +1,9 @@
-"""The replication of one node: its two sides, and what they mean for its clients.
+"""A node's replication: its master and replica sides, role changes and command checks.
 
-A node is a master unless `replicaside.master` is set, and serves replicas of its own in both roles.
-Here are the changes of role, the gates that replication adds to a node, and its cron. Follows
-`replicationSetMaster`, `replicationUnsetMaster` and `replicationCron` in `src/replication.c`, and
-what `loadDataFromDisk` in `src/server.c` does for replication, of Redis 7.0.
+A node is a master unless `replicaside.master` is set, and it can serve replicas in either role.
+This module also has the replication cron. Follows `replicationSetMaster`, `replicationUnsetMaster`
+and `replicationCron` in `src/replication.c`, and the replication part of `loadDataFromDisk` in
+`src/server.c`, of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -37,11 +37,11 @@ _TICK_SECONDS_FAILING_OVER = 0.1
 
 
 class Replication:
-    """The replication of one node.
+    """The replication state of one node.
 
     Attributes:
-        history: which stream the node's data comes from, and how far it is.
-        started: whether the node has loaded its own files; it connects to no master before.
+        history: The node's replication IDs and offset.
+        started: Whether the node has loaded its own files; until then it connects to no master.
     """
 
     def __init__(self, node: Node) -> None:
@@ -60,10 +60,10 @@ class Replication:
         for name in ("replica-read-only", "replica-serve-stale-data"):
             node.config.on_change(name, self.follow_state)
 
-    # -- life ------------------------------------------------------------------------------------
+    # -- lifecycle -------------------------------------------------------------------------------
 
     def take_role(self) -> None:
-        """Be a replica if `replicaof` is set; before it loads data, for it keeps what expired."""
+        """Become a replica if `replicaof` is set, before loading, so expired keys are kept."""
         node = self.node
         self.replicaside.master = node.config.replicaof
         if self.is_replica:
@@ -71,7 +71,7 @@ class Replication:
             node.engine.expires_by_itself = False
 
     def start(self) -> None:
-        """The node begins: follow the master that the configuration names."""
+        """Start the cron and connect to the configured master, if any."""
         self.started = True
         self._expired.clear()
         self.node.call_later(_TICK_SECONDS, self._tick)
@@ -80,12 +80,12 @@ class Replication:
             self.replicaside.follow(*self.replicaside.master)
 
     def restore(self, facts: Mapping[bytes, bytes]) -> None:
-        """The node has loaded an RDB file, which may say where in which history its data stand.
+        """Restore the replication ID and offset from a loaded RDB file, if it has them.
 
-        A replica asks to go on from there. A master lets replicas go on that are as far.
+        A replica then tries a partial resync, and a master accepts one from that offset.
 
         Args:
-            facts: what the file says of itself (aux fields).
+            facts: The aux fields of the RDB file.
         """
         replication_id = facts.get(b"repl-id", b"").decode("latin-1")
         offset = leading_integer(facts.get(b"repl-offset", b"-1"))
@@ -105,18 +105,18 @@ class Replication:
         self.masterside.note_alone()
 
     def note_expired(self, database: Keyspace, key: bytes) -> None:
-        """A key was left out when data were loaded, for its time had come; replicas may have it."""
+        """Record a key that expired during the startup load, to delete it on the replicas."""
         if not self.started:
             self._expired.append((database.index, key))
 
     def reset_statistics(self) -> None:
-        """CONFIG RESETSTAT."""
+        """Reset the replication counters (CONFIG RESETSTAT)."""
         side = self.masterside
         side.full_syncs = side.partial_syncs = side.refused_partial_syncs = side.bytes_out = 0
         self.replicaside.bytes_in = self.replicaside.errors = 0
 
     def stop(self) -> None:
-        """The node ends."""
+        """Stop transfers and close the master link at shutdown."""
         self.masterside.transfers.stop()
         self.replicaside.stop()
 
@@ -135,13 +135,13 @@ class Replication:
 
     @property
     def is_replica(self) -> bool:
-        """Whether the node follows a master."""
+        """Whether the node is a replica."""
         return self.replicaside.master is not None
 
     def become_replica(self, host: str, port: int) -> None:
-        """REPLICAOF host port."""
+        """Start replicating from a master (REPLICAOF host port)."""
         was_master = not self.is_replica
-        # Deletions that still wait belong to these data, not to those that a full sync brings.
+        # Pending deletions belong to the current data, not to the data of a full sync.
         self.node.propagation.flush(together=False)
         self.masterside.flush()
         self.replicaside.leave()
@@ -151,12 +151,12 @@ class Replication:
         self.node.config.replicaof = (host, port)
         if was_master:
             self.replicaside.know_history()
-        # The replicas stay: if we can go on with the new master, so can they with us.
+        # Keep the sub-replicas: if this node gets a partial resync, their streams stay valid.
         self.replicaside.follow(host, port)
         self.node.refresh()
 
     def become_master(self) -> None:
-        """REPLICAOF NO ONE: keep the data, and go on as a history of one's own."""
+        """Become a master, keeping the data under a new replication ID (REPLICAOF NO ONE)."""
         if not self.is_replica:
             return
         self._become(master=True)
@@ -164,7 +164,7 @@ class Replication:
         self.replicaside.forget_history()
         self.replicaside.down_since = None
         self.node.config.replicaof = None
-        # Siblings that did not hear of it yet know the old name, so it is remembered.
+        # Keep the old ID as the secondary one, because the sibling replicas still use it.
         self.history.branch_off(self.node.random)
         self.node.log.warning(
             f"Setting secondary replication ID to {self.history.second_id}, valid up to offset: "
@@ -185,25 +185,25 @@ class Replication:
             self.masterside.stop_feeding()
 
     def follow_state(self) -> None:
-        """Let the engine know who decides when keys expire: nobody, during a pause."""
+        """Update the engine's role flags; only a master that is not paused expires keys."""
         engine, is_replica = self.node.engine, self.node.role == "replica"
         engine.expires_by_itself = not is_replica and not self.node.pauses
         engine.is_writable_replica = is_replica and not self.node.config.replica_read_only
         self.node.refresh()
 
     def resume(self) -> None:
-        """What has held back the node's clients is over."""
+        """Resume the work that was deferred while the node's clients were blocked."""
         self.replicaside.resume()
         self.waits.resume()
 
     def forget(self, client: Client) -> None:
-        """A connection is gone."""
+        """Remove all replication state of a disconnected client."""
         self.waits.forget(client)
         self.masterside.forget(client)
         self.replicaside.forget(client)
 
     def image_facts(self) -> dict[str, object]:
-        """Where in which history the data stand, for an RDB file; empty if that is not known."""
+        """Return the replication aux fields for an RDB file; empty if there is no stream."""
         if self.is_replica:
             database = self.replicaside.database
         else:
@@ -216,11 +216,11 @@ class Replication:
             "repl-offset": self.history.offset,
         }
 
-    # -- gates -----------------------------------------------------------------------------------
+    # -- command checks --------------------------------------------------------------------------
 
     @property
     def refuses_writes(self) -> str:
-        """Why no client may write now; empty if they may."""
+        """The error that writes get (READONLY or NOREPLICAS); empty if they are allowed."""
         config = self.node.config
         if self.is_replica:
             return READONLY if config.replica_read_only else ""
@@ -231,15 +231,15 @@ class Replication:
 
     @property
     def is_stale(self) -> bool:
-        """Whether the node's data may be out of date, and clients are not to see it then."""
+        """Whether the master link is down and `replica-serve-stale-data` is off."""
         serves = self.node.config.replica_serve_stale_data
         return self.is_replica and not serves and not self.replicaside.connected
 
     def check_writes(self, client: Client, flags: frozenset[str]) -> None:
-        """Raise READONLY or NOREPLICAS where this command may not write.
+        """Reject a write command if the replication state forbids writes.
 
         Raises:
-            CommandError: why the command may not run.
+            CommandError: READONLY or NOREPLICAS.
         """
         if client.is_master:
             return
@@ -248,10 +248,10 @@ class Replication:
             raise CommandError(refusal)
 
     def check_stale(self, flags: frozenset[str]) -> None:
-        """Raise MASTERDOWN or LOADING where this command is not to see the node's data.
+        """Reject a command that may not run while the data is stale or loading.
 
         Raises:
-            CommandError: why the command may not run.
+            CommandError: MASTERDOWN or LOADING.
         """
         if self.is_stale and "stale" not in flags:
             raise CommandError(MASTERDOWN)

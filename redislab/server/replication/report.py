@@ -1,4 +1,4 @@
-"""What INFO says of replication (`genRedisInfoString` in `src/server.c` of Redis 7.0)."""
+"""The replication section of INFO (`genRedisInfoString` in `src/server.c` of Redis 7.0)."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ Fields = list[tuple[str, object]]
 
 
 def fields(node: Node) -> Fields:
-    """The fields of the section, in the order of Redis."""
+    """Return the fields of INFO replication, in the same order as Redis."""
     replication = node.replication
     history, side = replication.history, replication.masterside
     found: Fields = [("role", "slave" if replication.is_replica else "master")]
@@ -46,7 +46,7 @@ def fields(node: Node) -> Fields:
 
 
 def _of_master(side: ReplicaSide) -> Fields:
-    """What a replica says of its master."""
+    """Return the INFO fields that describe a replica's link to its master."""
     assert side.master is not None
     host, port = side.master
     node, link = side.node, side.link

@@ -1,9 +1,8 @@
-"""What a master sends: the commands that change its data, as a client would send them.
+"""Encode the replication stream: a master's write commands, as a client would send them.
 
-The stream has one database at a time (SELECT where it changes), and commands that belong together
-stand between MULTI and EXEC. The append-only file has the same form. Follows
-`replicationFeedSlaves` in `src/replication.c` and `propagatePendingCommands` in `src/server.c` of
-Redis 7.0.
+The stream has one selected database, switched with SELECT, and wraps commands that must apply
+atomically in MULTI and EXEC. The AOF has the same format. Follows `replicationFeedSlaves` in
+`src/replication.c` and `propagatePendingCommands` in `src/server.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -12,7 +11,7 @@ from collections.abc import Sequence
 
 from redislab.wire.resp import request
 
-# Commands with the numbers of their databases, to be applied together.
+# (database number, command) pairs to be applied atomically.
 Unit = Sequence[tuple[int, Sequence[bytes]]]
 
 MULTI = request((b"MULTI",))
@@ -22,10 +21,10 @@ GETACK = request((b"REPLCONF", b"GETACK", b"*"))
 
 
 class Encoder:
-    """Encodes units of commands, and remembers which database is selected.
+    """Encodes units of commands and tracks the selected database.
 
     Attributes:
-        database: the database that the stream is in; -1 before the first SELECT.
+        database: The database selected in the stream; -1 before the first SELECT.
     """
 
     __slots__ = ("database",)
@@ -34,7 +33,7 @@ class Encoder:
         self.database = database
 
     def encode(self, unit: Unit) -> bytes:
-        """The bytes for commands that belong together."""
+        """Encode a unit, adding SELECT, MULTI and EXEC as needed."""
         if len(unit) == 1 and unit[0][0] == self.database:
             return request(unit[0][1])
         parts: list[bytes] = []
@@ -49,13 +48,13 @@ class Encoder:
         return b"".join(parts)
 
     def select(self, database: int) -> bytes:
-        """Change to a database."""
+        """Switch to a database and return the encoded SELECT."""
         self.database = database
         return request((b"SELECT", b"%d" % database))
 
 
 def encoded_size(words: Sequence[bytes]) -> int:
-    """How many bytes a command takes in the stream."""
+    """Return the size in bytes of a RESP-encoded command."""
     size = 3 + len(str(len(words)))
     for word in words:
         size += 5 + len(str(len(word))) + len(word)

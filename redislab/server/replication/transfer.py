@@ -1,11 +1,10 @@
-"""Full resynchronization on the master's side: a point-in-time image of all data, sent to replicas.
+"""Full resynchronization on the master side: create an RDB snapshot and send it to replicas.
 
-Replicas that ask within `repl-diskless-sync-delay` of each other share one image. It is made in
-slices on the event loop, and goes straight to the sockets as `$EOF:<mark>`, the data, and the mark
-once more; or, without `repl-diskless-sync`, into the RDB file first, whose length is then known and
-sent before it. What is written meanwhile is held for the replica, and follows. Where Redis has a
-child process that sees memory as it was at the fork, there is a `Snapshot` here; where Redis kills
-that process, the work ends here.
+Replicas that ask within `repl-diskless-sync-delay` of each other share one snapshot. It is
+serialized in slices on the event loop and written straight to the sockets as `$EOF:<mark>`, the
+data, and the mark again. Without `repl-diskless-sync` it is saved to the RDB file first and sent
+with its length. Writes during the transfer are buffered and sent afterward. A `Snapshot` stands in
+for the forked child of Redis, and canceling the task stands in for killing that child.
 
 Follows `syncCommand`, `startBgsaveForReplication`, `updateSlavesWaitingBgsave` and
 `sendBulkToSlave` in `src/replication.c`, and `rdbSaveToSlavesSockets` and `killRDBChild` in
@@ -31,10 +30,10 @@ if TYPE_CHECKING:
     from redislab.engine.rdbsave import RdbImage
     from redislab.server.replication.masterside import MasterSide
 
-# A slice of the image: how long the loop may be kept, and how many bytes at most.
+# Limits of one slice of the snapshot: how long it may block the event loop, and its size.
 _SLICE_SECONDS = 0.002
 _SLICE_BYTES = 256 * 1024
-# No more of it is made while a replica has so much unread.
+# Serialization pauses while a replica has more than this many bytes unread.
 _UNREAD_MAX = 1024 * 1024
 _LOOK_SECONDS = 0.005
 _MARK_BYTES = 20
@@ -51,10 +50,10 @@ _STREAMED = (
 
 
 class Transfers:
-    """The full resynchronizations of one node: at most one image at a time.
+    """A node's full syncs to its replicas, with at most one snapshot in progress.
 
     Attributes:
-        target: "socket" or "disk" while an image is being made, else "".
+        target: "socket" or "disk" while a snapshot is being written, otherwise "".
     """
 
     def __init__(self, side: MasterSide) -> None:
@@ -67,10 +66,10 @@ class Transfers:
         self._senders: dict[Replica, asyncio.Task[None]] = {}
         self._made_file = False
 
-    # -- who waits -------------------------------------------------------------------------------
+    # -- waiting replicas ------------------------------------------------------------------------
 
     def admit(self, replica: Replica) -> None:
-        """A replica needs the data set."""
+        """Start, join or schedule a snapshot for a replica that needs a full sync."""
         log, config = self.node.log, self.node.config
         if config.repl_disable_tcp_nodelay:
             _collect_small_packets(replica)
@@ -87,11 +86,11 @@ class Transfers:
         elif self._other_work:
             log.notice(_BUSY)
         else:
-            # Once the command that asks is done.
+            # Start after the PSYNC or SYNC command has returned.
             self.node.loop.call_soon(self._start, replica.without)
 
     def _attach(self, replica: Replica) -> bool:
-        """Let a replica have the image that is being saved for others; whether that goes."""
+        """Attach a replica to the running disk snapshot, and return whether that was possible."""
         first = next(
             (
                 each
@@ -110,7 +109,7 @@ class Transfers:
         return True
 
     def tick(self) -> None:
-        """Begin what was delayed for long enough (`shouldStartChildReplication`)."""
+        """Start a delayed snapshot once it is due (`shouldStartChildReplication`)."""
         self._remove_file()
         waiting = self._waiting()
         if not waiting or self.target or self._other_work:
@@ -126,7 +125,7 @@ class Transfers:
             self._start(waiting[0].without)
 
     def forget(self, replica: Replica) -> None:
-        """A replica is gone."""
+        """Remove a disconnected replica from its transfer."""
         if replica in self._batch:
             self._batch.remove(replica)
             self.node.call_later(0.0, self._end_if_unwanted)
@@ -135,14 +134,14 @@ class Transfers:
             sender.cancel()
 
     def _end_if_unwanted(self) -> None:
-        """End a save that no replica waits for, unless the node wants its file all the same."""
+        """Abort a disk snapshot that no replica waits for, unless `save` is configured."""
         if self.target == "disk" and not self._batch and not self.node.config.save:
             self.end()
 
     def end(self) -> None:
-        """End the making of an image, as if its process had been killed; its replicas have to go.
+        """Abort the running snapshot, like killing the fork child, and disconnect its replicas.
 
-        What is on its way to replicas that have a file already goes on.
+        Transfers of an already finished RDB file continue.
         """
         task, image, log = self._task, self._image, self.node.log
         if task is None or image is None:
@@ -161,7 +160,7 @@ class Transfers:
         self.node.call_later(0.0, self.tick)
 
     def stop(self) -> None:
-        """Give up what is under way."""
+        """Cancel the snapshot and all transfers."""
         for task in (self._task, *self._senders.values()):
             if task is not None:
                 task.cancel()
@@ -171,26 +170,26 @@ class Transfers:
             self._made(self._image)
 
     def _made(self, image: RdbImage) -> None:
-        """The making of an image is over, one way or the other; it may have been told before."""
+        """Clean up after a finished or aborted snapshot; idempotent."""
         image.close()
         if image is self._image:
             self._task, self._image, self.target = None, None, ""
 
     def _waiting(self) -> list[Replica]:
-        """The replicas that wait for an image to be begun, and want the same as the first one."""
+        """Return the replicas waiting for a snapshot that use the same filter as the first one."""
         everybody = self.side.replicas.values()
         waiting = [each for each in everybody if each.state is State.WAIT_START]
         return [each for each in waiting if each.without == waiting[0].without]
 
     @property
     def _other_work(self) -> bool:
-        """Whether something else is written in the background, or the data are half changed."""
+        """Whether a background save or rewrite is active, or a slow script is still running."""
         return self.node.persistence.active is not None or self.node.scripts.slow.client is not None
 
-    # -- making the image ------------------------------------------------------------------------
+    # -- creating the snapshot -------------------------------------------------------------------
 
     def _start(self, without: frozenset[str]) -> None:
-        """Begin an image for all who wait for one of this kind."""
+        """Start a snapshot for all waiting replicas with this filter."""
         batch = [each for each in self._waiting() if each.without == without]
         if not batch or self.target or self.node.stopping:
             return
@@ -227,11 +226,11 @@ class Transfers:
             replica.session.transport.close()
 
     def _greet(self, replica: Replica, offset: int) -> None:
-        """Tell a replica where in the stream its data set stands."""
+        """Add a replica to the batch and send it +FULLRESYNC with the snapshot's offset."""
         replica.state = State.WAIT_END
         replica.first_offset = offset
         replica.stuck_since = None
-        # What follows the image begins with a SELECT.
+        # Force the stream after the snapshot to start with a SELECT.
         self.side.encoder.database = -1
         self._batch.append(replica)
         if replica.psync:
@@ -270,7 +269,7 @@ class Transfers:
         self._made_file = self.node.config.rdb_del_sync_files
         path = None
         try:
-            with suppress(OSError):  # the log has told of it
+            with suppress(OSError):  # already logged
                 path = await self.node.persistence.saving.save_for_replicas(image, dirty)
         finally:
             self._made(image)
@@ -314,7 +313,7 @@ class Transfers:
             self.side.start_streaming(replica)
 
     def _slices(self, chunks: Iterator[bytes]) -> Iterator[bytes]:
-        """The image in pieces, each made in one short run of the loop."""
+        """Yield the snapshot in slices, each small enough not to block the event loop."""
         clock = self.node.clock
         while True:
             ends = clock() + _SLICE_SECONDS
@@ -332,7 +331,7 @@ class Transfers:
             yield b"".join(parts)
 
     async def _room(self, replicas: list[Replica]) -> None:
-        """Let the loop run, and wait until none of these replicas has too much unread."""
+        """Yield to the event loop, then wait until no replica has too many unread bytes."""
         await asyncio.sleep(0)
         before: dict[Replica, int] = {}
         while True:
@@ -346,7 +345,7 @@ class Transfers:
             if not full:
                 return
             before = full
-            # There is no event for "less than that is unread", and there are several connections.
+            # Poll, because there is no event for several write buffers falling below a limit.
             await asyncio.sleep(_LOOK_SECONDS)
 
     def _send(self, data: bytes) -> None:
@@ -358,7 +357,7 @@ class Transfers:
         self.side.bytes_out += len(data)
 
     def _put_online(self, replica: Replica) -> bool:
-        """The replica has the data set. False for one that wants nothing else, and is let go."""
+        """Put a synced replica online and return True; close an RDB-only one and return False."""
         if replica.only_rdb:
             self.node.log.notice(
                 f"RDB transfer completed, rdb only replica ({replica.address}) should be "
@@ -374,7 +373,7 @@ class Transfers:
         return True
 
     def _remove_file(self) -> None:
-        """Leave no RDB file on the disk of a node that is to have none (`rdb-del-sync-files`)."""
+        """Delete the sync's RDB file on a node without persistence (`rdb-del-sync-files`)."""
         config, disk = self.node.config, self.node.environment.disk
         if not config.rdb_del_sync_files:
             self._made_file = False
@@ -392,7 +391,7 @@ class Transfers:
 
 
 def _collect_small_packets(replica: Replica) -> None:
-    """Let the kernel send a replica fewer and larger packets (`repl-disable-tcp-nodelay`)."""
+    """Let the kernel coalesce small packets to a replica (`repl-disable-tcp-nodelay`)."""
     connection = replica.session.transport.get_extra_info("socket")
     if connection is not None:
         with suppress(OSError):
@@ -400,5 +399,5 @@ def _collect_small_packets(replica: Replica) -> None:
 
 
 def _unread(replica: Replica) -> int:
-    """How many bytes were written to a replica that its connection has not taken."""
+    """Return the size of the replica's transport write buffer."""
     return replica.session.transport.get_write_buffer_size()

@@ -1,4 +1,4 @@
-"""WAIT: clients that want to know their writes on a number of replicas.
+"""The WAIT command: block a client until enough replicas have acknowledged its writes.
 
 Follows `waitCommand` and `processClientsWaitingReplicas` in `src/replication.c` of Redis 7.0.
 """
@@ -29,7 +29,7 @@ _ON_REPLICA = (
 
 @dataclass(slots=True)
 class Waiting:
-    """One client in WAIT."""
+    """A pending WAIT: the offset to reach, the number of replicas needed, and the timeout."""
 
     offset: int
     replicas: int
@@ -37,7 +37,7 @@ class Waiting:
 
 
 class Waits:
-    """The clients of one node that wait for replicas."""
+    """The clients of a node that are blocked in WAIT."""
 
     def __init__(self, replication: Replication) -> None:
         self.replication = replication
@@ -46,15 +46,15 @@ class Waits:
         self._asked = False
 
     def wait(self, client: Client, replicas_text: bytes, timeout_text: bytes) -> Reply:
-        """WAIT: how many replicas have the client's writes, once they are enough or time is up.
+        """Handle WAIT: reply with the ACK count once it is high enough or the timeout expires.
 
         Args:
-            client: who asks.
-            replicas_text: how many are enough.
-            timeout_text: when time is up, in milliseconds; 0 for never.
+            client: The calling client.
+            replicas_text: The number of replicas required.
+            timeout_text: The timeout in milliseconds; 0 for none.
 
         Raises:
-            CommandError: the node is a replica, or these are no numbers.
+            CommandError: The node is a replica, or an argument is not a valid number.
         """
         if self.replication.is_replica:
             raise CommandError(_ON_REPLICA)
@@ -72,25 +72,25 @@ class Waits:
         return Block((), 0, lambda _c, _key: None, integer(count))
 
     def check(self) -> None:
-        """A replica has acknowledged: answer those who have waited for it."""
+        """Unblock the clients whose writes enough replicas have acknowledged."""
         for client, waiting in list(self.waiting.items()):
             count = self.replication.masterside.acknowledged_by(waiting.offset)
             if count >= waiting.replicas:
                 self._answer(client, count)
 
     def forget(self, client: Client) -> None:
-        """A client waits no more, by whatever cause."""
+        """Remove a client's pending WAIT and cancel its timer."""
         waiting = self.waiting.pop(client, None)
         if waiting is not None and waiting.timer is not None:
             waiting.timer.cancel()
 
     def forget_all(self) -> None:
-        """The node becomes a replica: nobody can wait here any more."""
+        """Remove all pending WAITs, because the node is becoming a replica."""
         for client in list(self.waiting):
             self.forget(client)
 
     def resume(self) -> None:
-        """A pause is over, during which nothing was to be added to the stream."""
+        """Send a GETACK that was deferred because a pause kept the stream frozen."""
         if self._asked:
             self._ask()
 
@@ -100,7 +100,7 @@ class Waits:
             self.replication.masterside.ask_for_acknowledgments()
 
     def time_out(self, client: Client) -> None:
-        """A client has waited for long enough: tell it how many there are."""
+        """Unblock a client whose WAIT timed out, replying with the current ACK count."""
         waiting = self.waiting.get(client)
         if waiting is not None:
             count = self.replication.masterside.acknowledged_by(waiting.offset)
