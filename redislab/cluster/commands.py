@@ -33,7 +33,7 @@ def node_of(c: Client) -> ClusterNode:
     """Return the client's node as a `ClusterNode`."""
     from redislab.cluster.node import ClusterNode
 
-    assert isinstance(c.node, ClusterNode), "only a member of a cluster has these commands"
+    assert isinstance(c.node, ClusterNode), "these commands require cluster mode"
     return c.node
 
 

@@ -155,8 +155,8 @@ class Membership:
         """Make this node, which must have no slots, a replica of a member."""
         cluster = self.cluster
         myself = cluster.myself
-        assert master is not myself, "a node does not follow itself"
-        assert not myself.slots, "a node that serves slots follows nobody"
+        assert master is not myself, "a node cannot replicate itself"
+        assert not myself.slots, "a node with slots cannot become a replica"
         if myself.is_master:
             myself.flags = myself.flags & ~(Flag.MASTER | Flag.MIGRATE_TO) | Flag.REPLICA
             slots.close_all(cluster)

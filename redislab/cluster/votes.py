@@ -66,7 +66,7 @@ def answer(membership: Membership, candidate: Member, request: Header) -> None:
         if why_not:
             host.log.warning(f"Failover auth denied to {candidate.name}: {why_not}")
         return
-    assert candidate.master is not None, "a master gets no vote"
+    assert candidate.master is not None, "only a replica can get a vote"
     cluster.last_vote_epoch = cluster.current_epoch
     candidate.master.voted_at = now
     membership.want(Todo.SAVE | Todo.SYNC)

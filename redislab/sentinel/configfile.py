@@ -41,23 +41,23 @@ _USAGE = """Usage: redislab sentinel /path/to/sentinel.conf [options]
        redislab sentinel -v or --version
        redislab sentinel -h or --help
 
-A Sentinel watches masters, agrees with other Sentinels that one is down, and puts a replica in its
-place. It keeps what it knows in its configuration file and rewrites that file as it learns, so it
-needs one of its own that it can write.
+A Sentinel monitors masters, agrees with other Sentinels that one is down, and promotes a replica.
+It stores its state in its configuration file and rewrites that file whenever the state changes,
+so each Sentinel needs its own writable file.
 
-A sentinel.conf that watches one master, and needs two Sentinels to agree that it is down:
+A sentinel.conf that monitors one master with a quorum of two Sentinels:
        port 26379
        sentinel monitor mymaster 127.0.0.1 6379 2
        sentinel down-after-milliseconds mymaster 5000
        sentinel failover-timeout mymaster 60000
        sentinel parallel-syncs mymaster 1
 
-It finds the replicas and the other Sentinels by itself. An option is a directive of the file with
-two hyphens in front, and its values after it:
+Replicas and other Sentinels are discovered automatically. Any directive can also be given as an
+option, with two leading hyphens and followed by its values:
        redislab sentinel sentinel.conf --port 26380
        redislab sentinel sentinel.conf --logfile sentinel.log --loglevel verbose
 
-Ask it, and make it act:
+Query it, follow its events, or force a failover:
        redis-cli -p 26379 sentinel get-master-addr-by-name mymaster
        redis-cli -p 26379 sentinel replicas mymaster
        redis-cli -p 26379 psubscribe '*'

@@ -61,7 +61,7 @@ class Members:
         """Wait until a condition is true."""
         ends = time.monotonic() + WAIT_S * PATIENCE
         while not condition():
-            assert time.monotonic() < ends, "it does not come to be so"
+            assert time.monotonic() < ends, "timed out waiting for a condition"
             time.sleep(0.2)
 
     def found(self, *, replicas: int = 0) -> None:

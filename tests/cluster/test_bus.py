@@ -16,7 +16,7 @@ pytestmark = pytest.mark.parametrize(
 )
 
 
-@pytest.mark.skipif(sys.platform != "linux", reason="it counts on how Linux treats a full backlog")
+@pytest.mark.skipif(sys.platform != "linux", reason="needs Linux's listen backlog behavior")
 def test_what_is_said_while_a_connection_is_being_made_arrives(server, tmp_path):
     with play(server, tmp_path) as node:
         node.b.socket.listen(0)  # room for one connection; the next waits until it is accepted

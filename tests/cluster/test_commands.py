@@ -29,7 +29,7 @@ def founded(server) -> Iterator[Address]:
         assert wire.call(b"CLUSTER", b"ADDSLOTSRANGE", b"0", b"16383").text == b"OK"
         ends = time.monotonic() + PATIENCE_S
         while b"cluster_state:ok" not in wire.call(b"CLUSTER", b"INFO").text:
-            assert time.monotonic() < ends, "it takes a master two seconds to serve"
+            assert time.monotonic() < ends, "the cluster did not reach state ok"
             time.sleep(0.05)
         yield address
 

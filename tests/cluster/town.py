@@ -39,7 +39,7 @@ class Town(CacheLab):
         """Advance virtual time until a condition is true; the checks below send no messages."""
         ends = self.now + seconds
         while not condition():
-            assert self.now < ends, f"not so after {seconds} s"
+            assert self.now < ends, f"condition not met after {seconds} s"
             self.run_for(0.1)
 
     def node(self, name):

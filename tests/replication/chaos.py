@@ -337,12 +337,12 @@ def options(random: Random) -> dict[str, str]:
 
 def main() -> None:
     """Run chaos seeds from the command line."""
-    parser = argparse.ArgumentParser(description="Cut and kill, and see whether nodes agree again.")
+    parser = argparse.ArgumentParser(description="Inject faults and check that nodes converge.")
     parser.add_argument("--world", default="sim", choices=("sim", "live", "redis"))
     parser.add_argument("--seed", type=int, default=1, help="the first seed")
-    parser.add_argument("--count", type=int, default=10**9, help="how many runs")
-    parser.add_argument("--seconds", type=float, default=60, help="how long")
-    parser.add_argument("--steps", type=int, default=25, help="faults a run")
+    parser.add_argument("--count", type=int, default=10**9, help="number of runs")
+    parser.add_argument("--seconds", type=float, default=60, help="time limit in seconds")
+    parser.add_argument("--steps", type=int, default=25, help="faults per run")
     chosen = parser.parse_args()
     ends, ran, bad = time.monotonic() + chosen.seconds, 0, 0
     for seed in range(chosen.seed, chosen.seed + chosen.count):
@@ -355,7 +355,7 @@ def main() -> None:
             print(report, flush=True)  # noqa: T201 - a command-line tool
         if chosen.count == 1:
             print("\n".join(report.steps))  # noqa: T201
-    print(f"{ran} runs, {bad} of them did not agree")  # noqa: T201
+    print(f"{ran} runs, {bad} of them did not converge")  # noqa: T201
 
 
 if __name__ == "__main__":

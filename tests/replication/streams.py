@@ -152,7 +152,7 @@ def main() -> None:
     """Search for stream differences from the command line."""
     parser = argparse.ArgumentParser(description="Search for differences between streams.")
     parser.add_argument("--seed", type=int, default=1, help="the first seed")
-    parser.add_argument("--seconds", type=float, default=60, help="how long")
+    parser.add_argument("--seconds", type=float, default=60, help="time limit in seconds")
     options = parser.parse_args()
     with real_server(*OPTIONS) as real, our_server(*OPTIONS) as ours:
         runner = StreamRunner(real, ours)

@@ -146,7 +146,10 @@ def test_keys_whose_time_has_come() -> None:
             ),
         ):
             on.call("b", line)
-        on.until(lambda: on.field("b", "slave_expires_tracked_keys") == "0", "own keys stay")
+        on.until(
+            lambda: on.field("b", "slave_expires_tracked_keys") == "0",
+            "the replica's own keys did not expire",
+        )
         on.call("b", "DBSIZE")
         on.call("a", "GET s")
         on.call("a", "EXISTS l h set")
@@ -223,7 +226,7 @@ def test_how_much_goes_over_the_link() -> None:
         on.start_replica("b", "a")
         rates = [("a", "instantaneous_output_repl_kbps"), ("b", "instantaneous_input_repl_kbps")]
         for name, rate in rates:
-            on.until(lambda name=name, rate=rate: on.field(name, rate) == "0.00", "silence")
+            on.until(lambda name=name, rate=rate: on.field(name, rate) == "0.00", "not idle")
         for _ in range(20):
             on.ask("a", f"SET k {'x' * 100_000}")
         for name, rate in rates:
@@ -253,12 +256,12 @@ def test_wait() -> None:
         for way in ("TIMEOUT", "ERROR"):
             waiting.call(b"SET", b"k", b"x")
             waiting.send(b"WAIT", b"3", b"0")
-            on.until(lambda: on.field("a", "blocked_clients") == "1", "nobody waits")
+            on.until(lambda: on.field("a", "blocked_clients") == "1", "no blocked client")
             on.until_acknowledged("a")
             on.ask("a", f"CLIENT UNBLOCK {number} {way}")
             on.note(str(waiting.read()))
         waiting.send(b"WAIT", b"3", b"0")
-        on.until(lambda: on.field("a", "blocked_clients") == "1", "nobody waits")
+        on.until(lambda: on.field("a", "blocked_clients") == "1", "no blocked client")
         on.call("b", "CLIENT KILL TYPE master")
         on.until_linked("b")
         on.note(on.field("a", "blocked_clients"))
@@ -312,7 +315,7 @@ def test_a_failover_that_does_not_come_about() -> None:
             on.call("a", "FAILOVER ABORT")
             on.call("a", "SET k 3")
             on.call("a", f"FAILOVER TO {HOST} 1 TIMEOUT 200 FORCE")
-            on.until(lambda: on.field("a", "role") == "slave", "it does not change over")
+            on.until(lambda: on.field("a", "role") == "slave", "a was not demoted")
             on.note(on.field("a", "master_failover_state"))
             on.call("a", "FAILOVER ABORT")
             on.call("a", "SET k 4")

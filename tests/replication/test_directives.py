@@ -30,7 +30,7 @@ def begin_transfer(on: Stage, *options: str) -> None:
     fill(on, "a", 200)
     on.skip_log("a")
     on.start("b", "--replicaof", f"{HOST} {on.servers['a'].port}", "--save", "")
-    on.until(lambda: on.field("a", "rdb_bgsave_in_progress") == "1", "nothing is begun")
+    on.until(lambda: on.field("a", "rdb_bgsave_in_progress") == "1", "no BGSAVE started")
 
 
 # -- aborted transfers -----------------------------------------------------------------------------
@@ -64,7 +64,7 @@ def test_a_file_that_no_replica_waits_for(save: str) -> None:
     def scene(on: Stage) -> None:
         begin_transfer(on, "--repl-diskless-sync", "no", "--save", save)
         on.ask("b", "REPLICAOF NO ONE")
-        on.until(lambda: on.field("a", "connected_slaves") == "0", "it stays")
+        on.until(lambda: on.field("a", "connected_slaves") == "0", "replica still connected")
         time.sleep(0.3)
         on.note(on.field("a", "rdb_bgsave_in_progress"))
         on.note(on.field("a", "rdb_last_bgsave_status"))
@@ -85,7 +85,7 @@ def test_what_may_not_be_set_while_a_data_set_is_loaded() -> None:
         options = ("--repl-diskless-load", "swapdb", "--enable-protected-configs", "yes")
         on.start("b", *options, *often)
         on.ask("b", f"REPLICAOF {HOST} @a")
-        on.until(lambda: on.field("b", "loading") == "1", "it does not load")
+        on.until(lambda: on.field("b", "loading") == "1", "b is not loading")
         for words in (
             *("appendonly yes", "appendonly no", "dir /tmp", "repl-diskless-load disabled"),
             *("repl-diskless-load nosuch", "maxmemory x appendonly yes", "appendonly yes port x"),
@@ -113,7 +113,7 @@ def test_what_is_freed_beside_the_commands() -> None:
             on.call(name, "CONFIG GET slave-lazy-flush")
             on.ask(name, f"REPLICAOF {HOST} @a")
             on.until_linked(name)
-            on.until(lambda n=name: on.field(n, "lazyfree_pending_objects") == "0", "there is more")
+            on.until(lambda n=name: on.field(n, "lazyfree_pending_objects") == "0", "not all freed")
             on.note(on.field(name, "lazyfreed_objects"))
             on.call(name, "DBSIZE")
             on.call(name, "CONFIG RESETSTAT")
@@ -181,7 +181,7 @@ def test_a_replica_whose_disk_takes_nothing() -> None:
             on.ask(name, f"CONFIG SET dir {folder}")
             folder.rmdir()
             on.call(name, "BGSAVE")
-            on.until(lambda n=name: on.field(n, "rdb_last_bgsave_status") == "err", "it is saved")
+            on.until(lambda n=name: on.field(n, "rdb_last_bgsave_status") == "err", "no error")
         on.ask("a", "PUBLISH channel message")
         on.until_even("a", "b", "c")
         on.call("c", "GET s")

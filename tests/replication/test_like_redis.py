@@ -31,7 +31,7 @@ def test_in_every_state() -> None:
         on.call("b", "REPLICAOF NO ONE")
         on.until_same("master_replid", "b", "c")
         on.until_linked("c")
-        on.until(lambda: on.field("a", "connected_slaves") == "0", "it stays")
+        on.until(lambda: on.field("a", "connected_slaves") == "0", "replica still connected")
         on.note_info("a", "b", "c")
         on.call("b", "SET k 4")
         on.until_even("b", "c")
@@ -184,7 +184,7 @@ def test_calls_of_a_replica() -> None:
                         "offset=12345678" in on.field("a", "slave0")
                         or on.field("a", "connected_slaves") == "0"
                     ),
-                    "it neither stays nor goes",
+                    "the replica was neither acknowledged nor disconnected",
                 )
                 on.note(f"{line.decode()}: {on.field('a', 'connected_slaves')}")
             on.until(lambda: on.field("a", "connected_slaves") == "0", "")
@@ -286,7 +286,7 @@ def test_requests_for_synchronization_that_make_no_sense() -> None:
                 replica.introduce()
                 replica.synchronize(asked_id, asked)
                 on.note(f"{asked_id} {asked}: {replica.answer.decode()}")
-            on.until(lambda: on.field("a", "connected_slaves") == "1", "it stays")
+            on.until(lambda: on.field("a", "connected_slaves") == "1", "replica still connected")
             on.note_log("a", only="resync|PSYNC")
         for field in ("sync_full", "sync_partial_ok", "sync_partial_err"):
             on.note(on.field("a", field))
@@ -304,10 +304,10 @@ def test_acknowledgments_that_make_no_sense() -> None:
             on.call("a", "SET k 1")
             for offset in (b"5", b"-5", b"x", b"", b"4", b"99999999999999999999", b"1000000"):
                 replica.say(b"REPLCONF", b"ACK", offset)
-            on.until(lambda: "offset=1000000," in on.field("a", "slave0"), "not believed")
+            on.until(lambda: "offset=1000000," in on.field("a", "slave0"), "ACK not recorded")
             on.call("a", "WAIT 1 100")
             on.call("a", "FAILOVER TIMEOUT 300")
-            on.until(lambda: on.field("a", "master_failover_state") == "no-failover", "no end")
+            on.until(lambda: on.field("a", "master_failover_state") == "no-failover", "timeout")
             on.note_info("a", acknowledged=False)
             replica.say(b"REPLCONF", b"ACK", b"9223372036854775807")
             on.until(lambda: "offset=9223372036854775807," in on.field("a", "slave0"), "")

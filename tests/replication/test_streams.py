@@ -279,7 +279,7 @@ def test_calls_are_sent_on_alike(name: str, runner: StreamRunner) -> None:
         streams.append(sent)
     for (line, real), (_, ours) in zip(*streams, strict=True):
         assert same_streams(real, ours), f"{line}:\n real {real}\n ours {ours}"
-    assert sum(len(sent) for _, sent in streams[0]) > 1, "nothing was sent on"
+    assert sum(len(sent) for _, sent in streams[0]) > 1, "nothing was propagated"
 
 
 def test_ids_that_are_made_of_the_clock_are_the_ones_that_were_told(runner: StreamRunner) -> None:
@@ -363,7 +363,7 @@ def _until_blocked(control: Wire, wire: Wire) -> None:
         lines = (control.call(b"CLIENT", b"LIST").text or b"").splitlines()
         if any(b"flags=b" in each and b":%d " % port in each for each in lines):
             return
-    pytest.fail("a client does not wait")
+    pytest.fail("the client did not block")
 
 
 def _since(runner: StreamRunner, control: Wire, replica: RawReplica) -> list[Command]:

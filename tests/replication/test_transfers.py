@@ -37,12 +37,12 @@ def test_a_master_of_old_knows_only_sync() -> None:
         on.ask("a", "SET k 1")
         on.start_replica("b", "a")
         on.call("a", "SET l 2")
-        on.until(lambda: on.ask("b", "EXISTS l").text == b"1", "the stream comes")
+        on.until(lambda: on.ask("b", "EXISTS l").text == b"1", "the write was not replicated")
         on.note_info("a", acknowledged=False)  # replicas send no ACKs after SYNC
         on.note_log("b", only=LINK)
         on.ask("a", "CLIENT KILL TYPE replica")
         on.call("a", "SET m 3")
-        on.until(lambda: on.ask("b", "EXISTS m").text == b"1", "the link is made again")
+        on.until(lambda: on.ask("b", "EXISTS m").text == b"1", "the replica did not reconnect")
         for name in "ab":
             on.call(name, "DEBUG DIGEST")
 
@@ -94,7 +94,7 @@ def test_a_replica_of_old_says_only_sync() -> None:
             replica.say(b"SYNC")
             on.call("a", "SET k 3")
             on.note(f"{replica.until([b'SET', b'k', b'3'])}")
-        on.until(lambda: on.field("a", "connected_slaves") == "0", "it goes")
+        on.until(lambda: on.field("a", "connected_slaves") == "0", "replica still connected")
         on.note_log("a")
 
     compare_both(scene)
@@ -187,7 +187,7 @@ def test_a_replica_that_takes_nothing_is_closed_once_it_has_too_much() -> None:
             with on.wire("a") as wire:
                 for _ in range(200):
                     wire.call(b"SET", b"k", bytes(100_000))
-            on.until(lambda: on.field("a", "connected_slaves") == "0", "it stays")
+            on.until(lambda: on.field("a", "connected_slaves") == "0", "replica still connected")
             on.note_log("a", only="overcoming")
         on.note(on.field("a", "client_output_buffer_limit_disconnections"))
         with RawReplica(on.servers["a"]) as replica:
@@ -203,7 +203,7 @@ def test_a_replica_that_takes_nothing_is_closed_once_it_has_too_much() -> None:
 @pytest.mark.parametrize("option", ["--rdb", "--functions-rdb"])
 def test_redis_cli_fetches_a_data_set(option: str, tmp_path: Path) -> None:
     program = shutil.which("redis-cli")
-    assert program is not None, "it comes with redis-server"
+    assert program is not None, "redis-cli should be installed with redis-server"
     library = b"#!lua name=lib\nredis.register_function('f', function() return 1 end)"
     found = {}
     for kind, start in START.items():

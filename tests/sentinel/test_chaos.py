@@ -315,7 +315,7 @@ def takes_the_worst(monkeypatch):
 
 
 def takes_any(monkeypatch):
-    monkeypatch.setattr(choosing, "unfit", lambda *_: "")
+    monkeypatch.setattr(choosing, "ineligibility_reason", lambda *_: "")
 
 
 @pytest.mark.parametrize(

@@ -14,11 +14,16 @@ A, B, C = "b" * 40, "c" * 40, "d" * 40
 
 SUBJECTIVELY = [
     ("it answers", {}, {}, False),
-    ("a PING waits, but not for long", {}, {"asked": NOW - 30_000}, False),
-    ("a PING waits for too long", {}, {"asked": NOW - 30_001}, True),
-    ("no connection, and silence", {}, {"is_disconnected": True, "available": NOW - 30_001}, True),
-    ("no connection since lately", {}, {"is_disconnected": True, "available": NOW - 9}, False),
-    ("silence that nobody has asked into", {}, {"available": NOW - 99_999}, False),
+    ("a PING waits, but not for long", {}, {"pending_ping_since": NOW - 30_000}, False),
+    ("a PING waits for too long", {}, {"pending_ping_since": NOW - 30_001}, True),
+    (
+        "no connection, and silence",
+        {},
+        {"is_disconnected": True, "last_available": NOW - 30_001},
+        True,
+    ),
+    ("no connection since lately", {}, {"is_disconnected": True, "last_available": NOW - 9}, False),
+    ("silence that nobody has asked into", {}, {"last_available": NOW - 99_999}, False),
     (
         "it calls itself a replica for too long",
         {"role_reported": Role.REPLICA, "role_reported_time": NOW - 50_001},
@@ -108,8 +113,8 @@ def test_a_connection_is_stale_when_a_ping_waits_for_half_the_time():
     for field, value in (
         ("has_commands", False),
         ("commands_since", NOW - 15_000),
-        ("asked", 0),
-        ("asked", NOW - 15_000),
+        ("pending_ping_since", 0),
+        ("pending_ping_since", NOW - 15_000),
         ("ping_answered", NOW - 15_000),
     ):
         before = getattr(link, field)
@@ -237,14 +242,14 @@ def test_who_makes_no_sense_gets_no_vote(epoch, candidate):
 UNFIT = [
     ("it is down", {"s_down": True}),
     ("there is no connection to it", {"is_disconnected": True}),
-    ("it has not answered for too long", {"available": NOW - 5001}),
+    ("it has not answered for too long", {"last_available": NOW - 5001}),
     ("its priority is 0", {"priority": 0}),
     ("what is known of it is too old", {"info_time": NOW - 30_001}),
     ("its link to its master was down for too long", {"master_link_down": 300_001}),
 ]
 FIT = [
     {},
-    {"available": NOW - 5000},
+    {"last_available": NOW - 5000},
     {"priority": 1},
     {"info_time": NOW - 30_000},
     {"master_link_down": 300_000},

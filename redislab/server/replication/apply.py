@@ -298,5 +298,5 @@ def _find(client: Client, args: list[bytes]) -> Entry:
     """
     entry = find(client, args)
     if "admin" in entry.flags and not entry.writes:
-        raise CommandError(f"ERR '{entry.name}' is not obeyed, whoever sends it")
+        raise CommandError(f"ERR '{entry.name}' is not allowed in the replication stream")
     return entry

@@ -97,7 +97,7 @@ def _check_synchronization(c: Client) -> Replica:
         raise CommandError("NOMASTERLINK Can't SYNC while failing over")
     if replication.is_replica and not replication.replicaside.connected:
         raise CommandError("NOMASTERLINK Can't SYNC while not connected with my master")
-    assert session is not None, "scripts may not ask"
+    assert session is not None, "SYNC is not allowed from scripts"
     if any(session.out or ()) or session.transport.get_write_buffer_size():
         # Pending replies would be mistaken for part of the RDB payload.
         raise CommandError("ERR SYNC and PSYNC are invalid with pending output")

@@ -221,7 +221,7 @@ class ReplicaSide:
     def continue_with(self, link: MasterLink, replication_id: str) -> None:
         """Handle +CONTINUE: resume the stream at the current offset."""
         log, masterside = self.node.log, self.replication.masterside
-        assert self.applier is not None, "there is a place to go on from"
+        assert self.applier is not None, "a partial resync needs a cached master"
         log.notice("Successful partial resynchronization with master.")
         if len(replication_id) == len(self.history.id) and replication_id != self.history.id:
             log.warning(f"Master replication ID changed to {replication_id}")
@@ -360,8 +360,8 @@ class ReplicaSide:
 
     def _begin_stream(self, link: MasterLink) -> None:
         applier, transport = self.applier, link.transport
-        assert applier is not None, "there is a stream"
-        assert transport is not None, "on a connection"
+        assert applier is not None, "a stream needs an applier"
+        assert transport is not None, "a stream needs a connection"
         self.node.listeners.describe(applier.client, transport)
         applier.connect()
         self.down_since, self._since = None, self.node.loop_time()
