@@ -1,8 +1,7 @@
-"""A Redis that lives in your process, and the labs that let you watch it.
+"""An in-process Redis for teaching, with labs for replication, Sentinel, Cluster and proxies.
 
-The public names are imported when they are first used, so that `import redislab` is quick and
-asks for no optional package: a lab in the simulated world runs where there is neither a thread
-nor a socket, nor Jupyter.
+The public names are imported on first use, so `import redislab` is fast and needs no optional
+packages. A lab in the simulated world runs without threads, sockets or Jupyter.
 
     from redislab import SingleLab
 
@@ -50,7 +49,7 @@ _HOMES = {
 
 
 def __getattr__(name: str) -> Any:
-    """Import a public name from its home on first use; AttributeError for any other name."""
+    """Import a public name on first use; raise AttributeError for any other name."""
     home = _HOMES.get(name)
     if home is None:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")

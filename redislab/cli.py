@@ -1,7 +1,7 @@
-"""The command line: `redislab server`, `sentinel`, `proxy`, `benchmark`, `chaos`.
+"""The `redislab` command line: `server`, `sentinel`, `proxy`, `benchmark`, `chaos`, `sheets`.
 
-Each command has a room of its own, imported when it is asked for, and takes the options of the
-program it stands in for.
+Each subcommand is in its own module, which is imported on demand. Those that emulate another
+program accept that program's options.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from typing import Any
 from redislab import __version__
 from redislab.wire.plaintext import named, odd_quotes
 
-# Command: the module whose `main(argv)` runs it, and a line on it.
+# For each subcommand: the module with its `main(argv)`, and a one-line description.
 COMMANDS = {
     "server": ("redislab.cluster.main", "one Redis node on a port, as redis-server"),
     "sentinel": ("redislab.sentinel.main", "watch masters and replace them, as redis-sentinel"),
@@ -38,13 +38,13 @@ Try it:
 
 
 def main(argv: list[str] | None = None) -> int:
-    """Run a command line.
+    """Run the `redislab` command line.
 
     Args:
-        argv: without the program's name; the process's own by default.
+        argv: The arguments without the program name. Defaults to `sys.argv[1:]`.
 
     Returns:
-        The exit code; 2 for a command that does not exist.
+        The exit code; 2 for an unknown command.
     """
     words = sys.argv[1:] if argv is None else argv
     if words[:1] == ["help"] and words[1:2] and words[1] in COMMANDS:
@@ -57,7 +57,7 @@ def main(argv: list[str] | None = None) -> int:
         return 0
     name = words[0].lower()
     if name == "server" and "--sentinel" in words:
-        name = "sentinel"  # as `redis-server sentinel.conf --sentinel`
+        name = "sentinel"  # like `redis-server sentinel.conf --sentinel`
     chosen = COMMANDS.get(name)
     if chosen is None:
         close = "".join(f" Did you mean '{each}'?" for each in get_close_matches(name, COMMANDS, 1))
@@ -75,9 +75,9 @@ def main(argv: list[str] | None = None) -> int:
 
 
 def odd_words(words: list[str]) -> Iterator[str]:
-    """What is to be said of characters that only look like hyphens and quotation marks.
+    """Yield hints about Unicode dashes and quotes that were used instead of ASCII ones.
 
-    They come from web pages and word processors, and no shell takes them away.
+    They come from web pages and word processors, and shells pass them through unchanged.
     """
     for word in words:
         dashes = re.match("[\u2010-\u2015\u2212]+-*(?=[A-Za-z])", word)
@@ -91,11 +91,11 @@ def odd_words(words: list[str]) -> Iterator[str]:
 
 
 def other_options(words: list[str]) -> Iterator[str]:
-    """How options are written that a server does not take as they were given."""
+    """Yield hints with the correct syntax for commonly miswritten server options."""
     for before, word, after in zip(["", *words], words, [*words[1:], ""], strict=False):
         name, equals, value = word.partition("=")
         if before.startswith("--"):
-            continue  # its value
+            continue  # the value of the previous option
         if word == "-p":
             yield f"the port is --port {after or 6380}"
         elif word.isdecimal() and not before:
@@ -109,15 +109,15 @@ def other_options(words: list[str]) -> Iterator[str]:
 
 
 def _load(name: str) -> Any:
-    """Import what runs a command, and nothing that would only keep it from being up soon.
+    """Import a subcommand's module with as little startup time as possible.
 
-    Nothing that is loaded is garbage, so nobody needs to look for any meanwhile. And numpy, which
-    fakeredis loads for a type that is not used here, is left alone where it is not loaded yet.
+    Importing creates no garbage, so the collector is paused. numpy is blocked unless it is already
+    loaded, because fakeredis imports it only for a data type that is not used here.
     """
     is_without_numpy = "numpy" not in sys.modules
     gc.disable()
     if is_without_numpy:
-        sys.modules["numpy"] = None  # type: ignore[assignment] # how Python says: not to be had
+        sys.modules["numpy"] = None  # type: ignore[assignment]  # makes the import fail
     try:
         return import_module(name)
     finally:

@@ -1,4 +1,4 @@
-"""`%redis` and `%%redis`: what one would type into redis-cli, in a notebook.
+"""The IPython magics `%redis` and `%%redis`, which run redis-cli commands in a notebook.
 
     %load_ext redislab
     %redis SET greeting hello
@@ -7,10 +7,10 @@
     SET visits 41
     INCR visits
 
-The line form runs one command and prints what redis-cli prints. The cell form runs a command a
-line, on the node that its first line names, over one connection, and shows each command behind the
-prompt. Both speak to the lab of the notebook: the variable `lab` if it holds an open one, else the
-one opened last.
+The line magic runs one command and prints the reply as redis-cli would. The cell magic runs one
+command per line over a single connection to the node named on its first line, and echoes each
+command after a prompt. Both use the notebook's lab: the variable `lab` if it holds an open lab, or
+else the last one defined.
 """
 
 from __future__ import annotations
@@ -31,16 +31,16 @@ USAGE = "%redis COMMAND [ARGUMENT ...], or %%redis [NODE] with a command on ever
 
 @magics_class
 class RedisMagics(Magics):
-    """The magics of the extension."""
+    """The IPython magics of the redislab extension."""
 
     @line_cell_magic
     def redis(self, line: str, cell: str | None = None) -> None:
         """Send commands to a node of the notebook's lab, and print what redis-cli prints.
 
         %redis COMMAND [ARGUMENT ...]     one command to the lab's first node
-        %%redis [NODE]                    a command on every line of the cell; NODE is a name
+        %%redis [NODE]                    one command per line of the cell; NODE is a name
 
-        Quoting is that of redis-cli. Lines that are empty or begin with # are left out.
+        Quoting works as in redis-cli. Empty lines and lines that start with # are skipped.
         """
         try:
             lab = find_lab(self.shell.user_ns if self.shell else {})
@@ -56,7 +56,7 @@ class RedisMagics(Magics):
 
 
 def complete_command(shell: InteractiveShell, event: object) -> list[str]:
-    """The commands that complete the word after `%redis`."""
+    """Return the command names that complete the word after `%redis`."""
     from redislab.server.facts import COMMANDS
 
     symbol = str(getattr(event, "symbol", ""))
@@ -66,7 +66,7 @@ def complete_command(shell: InteractiveShell, event: object) -> list[str]:
 
 
 def load_ipython_extension(shell: InteractiveShell) -> None:
-    """What `%load_ext redislab` calls."""
+    """Register the magics and their completer. `%load_ext redislab` calls this."""
     shell.register_magics(RedisMagics)
     shell.set_hook(  # type: ignore[no-untyped-call]
         "complete_command", complete_command, re_key=r"%{1,2}redis"

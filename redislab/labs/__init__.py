@@ -1,27 +1,28 @@
-"""Topologies as objects: a lab starts nodes in a world and lets a reader watch and harm them.
+"""Labs: Redis topologies as Python objects that you can inspect and inject faults into.
 
-`base.py` is what every lab can do, with `timing.py` for time and `limits.py` for what is too much.
-`network.py` remembers cuts and delays, and `arguments.py` finds
-out which argument a slip meant. The labs are `single.py`, `replication.py`, `sentinel.py`,
-`cluster.py`, `ring.py`, `stack.py` and `caches.py`; `ringproxies.py` is what the two with proxies
-have in common, and `failover.py` what those have whose nodes replace each other. What a lab knows
-at a moment stands beside it as plain data (`sentinelstate.py`, `clusterstate.py`, `ringstate.py`,
-`stackstate.py`). `stackaddress.py` moves the address that proxies share.
+`base.py` is the base class of all labs, with `timing.py` for time control and `limits.py` for size
+limits. `network.py` tracks cuts and delays, and `arguments.py` validates arguments and suggests
+corrections. The labs are `single.py`, `replication.py`, `sentinel.py`, `cluster.py`, `ring.py`,
+`stack.py` and `caches.py`. `ringproxies.py` is the base of the two labs with proxies, and
+`failover.py` the base of those with automatic failover. Their snapshots are plain data
+(`sentinelstate.py`, `clusterstate.py`, `ringstate.py`, `stackstate.py`). `stackaddress.py` manages
+the virtual IP that proxies share.
 
-Clients that remember what became of each write: `numbered.py` is the common part, `byhand.py` knows
-one address, `writer.py` asks Sentinels, `clusterwriter.py` keeps a table of slots
-(`slotclient.py`), and `load.py` goes through a proxy. `outside.py` is the same for a program in
-another language.
+Clients that record the outcome of each write: `numbered.py` is the base class, `byhand.py` uses a
+fixed address, `writer.py` discovers the master through Sentinel, `clusterwriter.py` keeps a slot
+map (`slotclient.py`), and `load.py` goes through a proxy. `outside.py` runs such a client as an
+external program in another language.
 
-`scenarios/` is the room of runs that can be had again: a lab writes down what is done to it, and a
-scenario makes such a lab anew. `registry.py` closes the labs of a cell that is run again.
+`scenarios/` records the actions on a lab and replays them on a new lab. `registry.py` closes the
+labs of a notebook cell when the cell runs again.
 
-`clusterplans.py` chooses the slots that a cluster moves. `refusals.py` marks the exceptions that a
-view shows to its reader as a sentence.
+`clusterplans.py` chooses the slots to migrate. `refusals.py` marks expected exceptions, which a
+view shows to the reader as a sentence.
 
-The rest are experiments: `gossip.py` asks `busmodel.py` what the bus of a cluster costs, `bus.py`
-measures it on real servers, `clusterbus.py` on nodes in `sim`. `bigkey.py` moves a large key,
-`clustermoves.py` slots in two ways, `sweeps.py` tries out settings of Sentinel.
+The rest are experiments: `gossip.py` estimates the cost of the cluster bus with `busmodel.py`,
+`bus.py` measures it on real servers, and `clusterbus.py` on simulated nodes. `bigkey.py` migrates a
+large key, `clustermoves.py` compares two slot migration methods, and `sweeps.py` measures the
+effect of Sentinel settings.
 """
 
 from importlib import import_module
@@ -46,7 +47,7 @@ _HOMES = {
 
 
 def __getattr__(name: str) -> Any:
-    """Import a lab on first use; AttributeError for any other name."""
+    """Import a lab class on first use; raise AttributeError for any other name."""
     if name not in _HOMES:
         raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
     return getattr(import_module(f"{__name__}.{_HOMES[name]}"), name)

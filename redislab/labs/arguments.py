@@ -1,7 +1,7 @@
-"""The arguments that labs share: their types, and what is said of a slip.
+"""Types and validation of the arguments that all labs share, with "did you mean" hints.
 
-The types are spelled out so that an editor completes them and a type checker finds a wrong name. A
-test holds them against what the worlds, the hashes and the distributions really are.
+The types are spelled out so that an editor can complete them and a type checker catches a wrong
+name. A test compares them with the actual worlds, hash functions and distributions.
 """
 
 from __future__ import annotations
@@ -42,18 +42,18 @@ HashName = Literal[
 
 
 class WorldOptions(TypedDict, total=False):
-    """Further arguments of a lab, which its world takes.
+    """Keyword arguments that a lab passes on to its world.
 
     Attributes:
-        own_process: in `live`, run each node as a program of its own.
-        faults: in `sim`, what the network does to messages.
-        work: in `sim`, how long a node takes to serve a request.
-        messages_max: in `sim`, how many messages the journal keeps. None keeps all.
-        bytes_max: in `sim`, how many bytes of messages the journal keeps. None keeps all.
-        patience_seconds: in `sim`, virtual seconds after which waiting counts as a deadlock.
-        make_node: makes the nodes, for tests.
-        own_addresses: in `live` and `redis`, give each host a loopback address of its own.
-        program: in `redis`, the program to run as the server.
+        own_process: In "live", run each node in a separate process.
+        faults: In "sim", the network faults that apply to messages.
+        work: In "sim", the time that a node takes to serve a request.
+        messages_max: In "sim", the number of messages that the journal keeps. None keeps all.
+        bytes_max: In "sim", the bytes of messages that the journal keeps. None keeps all.
+        max_wait_s: In "sim", the virtual seconds after which a wait counts as a deadlock.
+        make_node: A factory for nodes, for tests.
+        own_addresses: In "live" and "redis", give each host its own loopback address.
+        program: In "redis", the server executable.
     """
 
     own_process: bool
@@ -68,7 +68,7 @@ class WorldOptions(TypedDict, total=False):
 
 
 def meant(told: object, known: Collection[str]) -> str:
-    """Which of the known names was meant, as the end of a message; empty if none is close."""
+    """Return a "; did you mean ...?" suffix for an error message, or "" if no name is close."""
     if not isinstance(told, str):
         return ""
     word = told.strip().lower().replace("-", "_")
@@ -78,7 +78,7 @@ def meant(told: object, known: Collection[str]) -> str:
 
 
 def meant_node(lab: Lab, name: str) -> str:
-    """The same for the name of a node; "master" and the like are attributes of a lab."""
+    """Return a hint for an unknown node name, or for a lab attribute such as "master"."""
     attributes = {"master", "replicas", "sentinels", "shards", "proxies"}
     if name in attributes and hasattr(type(lab), name):
         return f"; did you mean lab.{name}?"
@@ -86,18 +86,18 @@ def meant_node(lab: Lab, name: str) -> str:
 
 
 def check_arguments(lab: type[Any], world: object, options: Mapping[str, Any]) -> None:
-    """Check the name of a world, and the arguments that a lab hands on to it.
+    """Validate a world name and the options that a lab passes on to the world.
 
     Raises:
-        ValueError: there is no such world.
-        TypeError: neither the lab nor the world takes one of the arguments.
+        ValueError: The world does not exist.
+        TypeError: Neither the lab nor the world accepts one of the options.
     """
     if world not in WORLDS:
         there = ", ".join(WORLDS)
         raise ValueError(f"there is no world {world!r}, only {there}{meant(world, WORLDS)}")
     name = str(world)
     own_process = bool(options.get("own_process"))
-    # Whether links pass a relay is for the lab to say.
+    # The lab, not the caller, decides whether links go through a relay.
     takes = [each for each in options_of(name, own_process=own_process) if each != "relayed"]
     own = [
         each.name
@@ -117,12 +117,12 @@ def check_arguments(lab: type[Any], world: object, options: Mapping[str, Any]) -
 
 
 def warn(message: str, level: int = 3) -> None:
-    """Tell whoever makes a lab that its settings cannot work together."""
+    """Warn the lab's creator that its settings conflict."""
     warnings.warn(message, UserWarning, stacklevel=level)
 
 
 def check_writable(config: Mapping[str, Any] | None, replicas: int) -> None:
-    """Warn if a master needs more replicas for a write than there are."""
+    """Warn if `min-replicas-to-write` exceeds the number of replicas."""
     needed = str((config or {}).get("min-replicas-to-write", 0))
     if needed.isdecimal() and int(needed) > replicas:
         warn(
@@ -133,22 +133,22 @@ def check_writable(config: Mapping[str, Any] | None, replicas: int) -> None:
 
 
 def check_number(told: object, what: str) -> None:
-    """Raises TypeError for what is no number; `what` says which one it should be."""
+    """Raise TypeError, starting with `message`, if the value is not a real number."""
     if isinstance(told, bool) or not isinstance(told, Real):
         raise TypeError(f"{what}, not {told!r}")
 
 
 def check_moment(moment: object) -> None:
-    """The same for a moment of a lab's clock."""
+    """Raise TypeError if a point in lab time is not a number."""
     check_number(moment, "moment is a number of seconds since the lab began")
 
 
 def check_files(files: object) -> None:
-    """Check the files that are to be laid into a node's `dir`.
+    """Validate files that will be written into a node's `dir`.
 
     Raises:
-        TypeError: they are not bytes by path.
-        ValueError: a path leads out of `dir`.
+        TypeError: The files are not a mapping from path to bytes.
+        ValueError: A path points outside `dir`.
     """
     kinds = bytes | bytearray | memoryview
     if not isinstance(files, Mapping) or not all(isinstance(v, kinds) for v in files.values()):
@@ -159,11 +159,11 @@ def check_files(files: object) -> None:
 
 
 def directives_of(config: Mapping[str, Any] | None) -> dict[str, str]:
-    """Directives of redis.conf as a spec has them.
+    """Validate redis.conf directives and convert them to strings for a `NodeSpec`.
 
     Raises:
-        TypeError: these are none.
-        ValueError: one is beyond a limit.
+        TypeError: The config is not a mapping.
+        ValueError: A directive exceeds a lab limit.
     """
     told: Any = {} if config is None else config
     if not isinstance(told, Mapping):

@@ -1,8 +1,8 @@
-"""What every lab is: a world with nodes in it, the same in all three worlds.
+"""The `Lab` base class: a set of nodes with the same API in all three worlds.
 
-A lab is a context manager, and works without `with` as well: `close` it, run its cell again, or let
-it go. What it knows of its nodes it learns over the Redis protocol, from a host of its own that no
-fault of a scenario touches.
+A lab is a context manager. Without `with`, it closes when you call `close`, run its cell again, or
+drop the last reference. It queries its nodes over the Redis protocol, from an observer host that
+injected faults do not affect.
 """
 
 from __future__ import annotations
@@ -56,30 +56,30 @@ if TYPE_CHECKING:
 T = TypeVar("T")
 Named = NodeHandle | str
 
-# How long the lab waits for a node to tell about itself.
+# Socket timeout for the lab's own queries to a node.
 ASK_SECONDS = 1.0
 
 
 class Lab(TimedLab):
-    """Nodes in a world.
+    """A set of nodes in a world, with methods to query them and inject faults.
 
-    A method that takes a node takes its name, such as "redis-1", or its handle, such as
-    `lab.master`. In a lab with one node, you can leave the node out.
+    A method that takes a node accepts its name, such as "redis-1", or its handle, such as
+    `lab.master`. In a lab with one node, you can omit the node.
 
     Args:
         world: The world that runs the nodes: "sim", "live" or "redis".
-        seed: The source of everything that is left to chance.
-        password: The password of the nodes, with which the lab watches them.
-        options: Further arguments for the world; `redislab.labs.arguments.WorldOptions` lists them.
+        seed: The seed for all random choices.
+        password: The password that the lab uses to query its nodes.
+        options: Options for the world; see `redislab.labs.arguments.WorldOptions`.
 
     Attributes:
-        relayed: Whether faults can be put between two nodes. A lab with one node needs no such.
-        keys_prefix: What the keys of its writers begin with.
-        keys_expire_s: The seconds after which these keys expire. None keeps them.
+        relayed: Whether faults can be injected between nodes. A single node does not need that.
+        keys_prefix: The prefix of the keys that the lab's writers create.
+        keys_expire_s: The TTL of those keys, in seconds. None means no expiry.
     """
 
     relayed: bool = True
-    _sections: tuple[str, ...] = ()  # of INFO, that are asked for; none means all
+    _sections: tuple[str, ...] = ()  # INFO sections to request; empty means all
     keys_prefix: str = ""
     keys_expire_s: int | None = None
     _make_world: Callable[..., World] = staticmethod(make_world)
@@ -93,7 +93,7 @@ class Lab(TimedLab):
         self.seed = seed
         self._password = password
         self._origin = Origin()
-        # A simulation is copied whole, and its copy can be closed like any other.
+        # A fork copies the whole simulation, so the child can safely close its copy.
         close = self.__world.close
         if world != "sim":
             close = partial(self._origin.end, close)
@@ -110,12 +110,12 @@ class Lab(TimedLab):
         self.close()
 
     def close(self) -> None:
-        """Stop all nodes, and leave no process, port or thread behind.
+        """Stop all nodes and release all processes, ports and threads.
 
-        You can call it again. After it, the lab still shows its events, logs and scenario.
+        This method is idempotent. A closed lab still provides its events, logs and scenario.
 
         Raises:
-            RuntimeError: A coroutine on the lab's own loop called it.
+            RuntimeError: It was called from a coroutine on the lab's own event loop.
         """
         if not self.closed and self._origin.is_here:
             self._world.check_idle()
@@ -129,7 +129,7 @@ class Lab(TimedLab):
 
     @property
     def nodes(self) -> dict[str, NodeHandle]:
-        """All nodes by name, in the order in which they were started."""
+        """The node handles by name, in start order."""
         return self._record.nodes
 
     def find(self, node: Named | None = None) -> NodeHandle:
@@ -139,7 +139,7 @@ class Lab(TimedLab):
             node: The name or handle of the node. None returns the first node.
 
         Raises:
-            KeyError: The lab has no such node. The message names the nodes that it has.
+            KeyError: The lab has no such node. The message lists the existing nodes.
             TypeError: The argument is neither a name nor a handle.
         """
         told: Any = node
@@ -158,19 +158,19 @@ class Lab(TimedLab):
 
     @property
     def server(self) -> Server:
-        """Which server runs here: ours in "sim" and "live", and a real one in "redis".
+        """The server implementation: redislab in "sim" and "live", a real server in "redis".
 
-        As text it is "Valkey 9.1.2", for example. `lab.server.version >= (7, 0)` says whether it
-        has what came with Redis 7.0. Nodes that `real_servers` chooses may be of the other kind.
+        Its string form is "Valkey 9.1.2", for example. Use `lab.server.version >= (7, 0)` to check
+        for Redis 7.0 features. Nodes selected with `real_servers` may run the other implementation.
         """
         return self._record.server
 
     @property
     def place(self) -> World:
-        """The world itself, for what the lab has no method for.
+        """The underlying `World` object, for operations that the lab has no method for.
 
         Raises:
-            RuntimeError: The lab is closed, or this process was forked from the lab's own.
+            RuntimeError: The lab is closed, or this process is a fork of the one that created it.
         """
         if self.closed:
             raise RuntimeError("the lab is closed")
@@ -178,13 +178,13 @@ class Lab(TimedLab):
         self.__world.check_thread()
         return self.__world
 
-    # All that a lab does goes through its world, so that one that is closed does nothing; and all
-    # that it still knows then is in the record.
+    # Every operation goes through `_world`, so it fails once the lab is closed. Data that stays
+    # readable after that comes from `_world_record`.
     _world = place
 
     @property
     def _record(self) -> Record:
-        """What is known of its world, also when it is closed."""
+        """The world's read-only state, which is still available after the lab is closed."""
         return self.__world
 
     def __repr__(self) -> str:
@@ -209,56 +209,56 @@ class Lab(TimedLab):
 
     @property
     def _served_by(self) -> str:
-        """Which servers its nodes are, each once."""
+        """The distinct server implementations of the nodes, as text."""
         kinds = dict.fromkeys(self._record.server_of(name) for name in self.nodes)
         return " and ".join(str(each) for each in kinds if each) or str(self.server)
 
     # -- what can be done to nodes ---------------------------------------------------------------
 
     def kill(self, node: Named | None = None) -> None:
-        """Kill a node, as `kill -9` does. Its process is gone at once; its files stay."""
+        """Kill a node, like `kill -9`. The process ends immediately; its files remain."""
         self._world.kill(self._one(node))
 
     def power_off(self, node: Named | None = None, *, kept: float | None = None) -> None:
-        """Cut the power of a node's host. Other nodes get no notice, and unsynced data may be lost.
+        """Cut the power of a node's host. Peers are not notified, and unsynced data may be lost.
 
         Args:
             node: The node.
-            kept: The share of unsynced data that reaches the disk all the same, from 0 to 1. None
-                leaves it to chance.
+            unsynced_fraction: The fraction of unsynced data that still reaches the disk, from 0 to
+                1. None picks it at random.
 
         Raises:
-            WorldError: The world is not "sim". Use `kill` there.
+            WorldError: The world is not "sim". Use `kill` instead.
         """
         self._world.power_off(self._one(node), kept)
 
     def restart(self, node: Named | None = None, *, wipe: bool = False) -> None:
-        """Start a node again, at the same address and with the files that it left.
+        """Restart a node at the same address, with its existing files.
 
         Args:
             node: The node.
-            wipe: Deletes the files first.
+            wipe: Delete the files first.
         """
         self._world.restart(self._one(node), wipe=wipe)
 
     def pause(self, node: Named | None = None) -> None:
-        """Stop a node, as `kill -STOP` does. It stands still, and its connections stay open."""
+        """Suspend a node, like `kill -STOP`. Its connections stay open."""
         self._world.pause(self._one(node))
 
     def resume(self, node: Named | None = None) -> None:
-        """Let a paused node go on, as `kill -CONT` does."""
+        """Resume a paused node, like `kill -CONT`."""
         self._world.resume(self._one(node))
 
     def cut(self, a: Named, b: Named, direction: str = BOTH) -> None:
-        """Let nothing through between two hosts.
+        """Block all traffic between two hosts.
 
-        Each node is a host of its own, by the name of the node. "client" is the host of the lab's
-        clients and of all other programs.
+        Each node runs on its own host, which has the node's name. The lab's clients and all other
+        programs run on the host "client".
 
         Args:
             a: The first host.
             b: The second host.
-            direction: "both", or only one way: "a->b" or "b->a".
+            direction: "both", or one direction only: "a->b" or "b->a".
         """
         self._world.cut(str(a), str(b), direction)
 
@@ -268,23 +268,23 @@ class Lab(TimedLab):
         Args:
             a: The first host.
             b: The second host.
-            seconds: The latency that is added to each way.
-            jitter: Seconds of random latency on top of it, at most.
+            seconds: The latency to add in each direction.
+            jitter: The maximum additional random latency, in seconds.
         """
         self._world.delay(str(a), str(b), seconds, jitter)
 
     def drop(self, a: Named, b: Named) -> None:
-        """Break the connections between two hosts once.
+        """Reset the open connections between two hosts.
 
-        Data under way is lost, and both ends see a reset. New connections work.
+        Data in flight is lost, and both ends see a reset. New connections work.
         """
         self._world.drop(str(a), str(b))
 
     def heal(self, a: Named | None = None, b: Named | None = None) -> None:
-        """Undo all cuts and delays, or only those between two hosts.
+        """Remove all cuts and delays, or only those between two hosts.
 
         Raises:
-            ValueError: Only one host is named.
+            ValueError: Only one host is given.
         """
         self._world.heal(*(None if host is None else str(host) for host in (a, b)))
 
@@ -292,42 +292,38 @@ class Lab(TimedLab):
 
     @property
     def events(self) -> EventTable:
-        """What happened so far, in order, as a table."""
+        """The events so far, in order, as a list that displays as a table."""
         return EventTable(self.journal.events)
 
     @property
     def journal(self) -> Journal:
-        """The journal of the world: all events, and in "sim" all messages."""
+        """The world's journal: all events and, in "sim", all network messages."""
         return self._record.journal
 
     def log(self, node: Named | None = None) -> str:
-        """The text of a node's log."""
+        """Return the text of a node's log."""
         return self._record.log(self._one(node))
 
     def files(self, node: Named | None = None) -> dict[str, bytes]:
-        """The files of a node.
-
-        Returns:
-            The bytes of each file, by its path below the node's `dir`.
-        """
+        """Return the contents of a node's files, by path relative to the node's `dir`."""
         return self._world.files(self._one(node))
 
     def put_files(self, files: Mapping[str, bytes], node: Named | None = None) -> None:
-        """Write files into a node's `dir`, over those of the same names.
+        """Write files into a node's `dir`, overwriting existing ones.
 
         Args:
-            files: The bytes of each file, by its path below `dir`.
+            files: The contents of each file, by path relative to `dir`.
             node: The node.
 
         Raises:
-            ValueError: A path leads out of `dir`.
-            TypeError: The files are not bytes by path.
+            ValueError: A path points outside `dir`.
+            TypeError: The files are not a mapping from path to bytes.
         """
         check_files(files)
         self._world.put_files(self._one(node), files)
 
     def disk(self, node: Named | None = None) -> SimDisk:
-        """A node's simulated disk, which you can make fail.
+        """Return a node's simulated disk, which supports fault injection.
 
         Raises:
             WorldError: The world is not "sim".
@@ -336,16 +332,16 @@ class Lab(TimedLab):
 
     @abstractmethod
     def snapshot(self) -> Any:
-        """What the nodes report about themselves now."""
+        """Query the nodes and return their current state."""
 
     # -- talking to nodes ------------------------------------------------------------------------
 
     def client(self, node: Named | None = None, *, at: str = CLIENT, **options: Any) -> redis.Redis:
-        """A blocking client of a node, from redis-py.
+        """Return a blocking redis-py client for a node.
 
         Args:
             node: The node.
-            at: The host that the client lives on. Faults between this host and the node affect it.
+            at: The host that the client runs on. Faults between this host and the node affect it.
             options: Arguments for `redis.Redis`, such as `decode_responses=True`.
         """
         return self._world.client(self._one(node), at, **options)
@@ -353,24 +349,24 @@ class Lab(TimedLab):
     def async_client(
         self, node: Named | None = None, *, at: str = CLIENT, **options: Any
     ) -> redis.asyncio.Redis:
-        """An asyncio client of a node, from redis-py.
+        """Return an asyncio redis-py client for a node.
 
-        In "sim", only coroutines that `run` runs can use it.
+        In "sim", use it only in coroutines that you pass to `run`.
 
         Args:
             node: The node.
-            at: The host that the client lives on.
+            at: The host that the client runs on.
             options: Arguments for `redis.asyncio.Redis`.
         """
         return self._world.async_client(self._one(node), at, **options)
 
     def cli(self, command: str, node: Named | None = None, *, password: str | None = None) -> str:
-        """What redis-cli prints for a command.
+        """Run a command and return the reply as redis-cli would print it.
 
         Args:
             command: The command line, such as "INFO memory".
-            node: The node that gets it.
-            password: The password, as for redis-cli's -a.
+            node: The node to send it to.
+            password: The password, like `redis-cli -a`.
         """
         if not isinstance(command, str):
             raise TypeError(f"a command is text, such as 'SET a 1', not {command!r}")
@@ -403,17 +399,17 @@ class Lab(TimedLab):
         node: Named | None = None,
         **options: Any,
     ) -> Result:
-        """Load a node, and return the measured throughput and latencies.
+        """Benchmark a node and return the throughput and latencies.
 
-        In "sim" the load runs in virtual time. Elsewhere it runs in a process of its own and
-        bypasses all faults. To measure a node of ours in "live", make the lab with
+        In "sim", the benchmark runs in virtual time. Elsewhere it runs in a separate process and
+        bypasses all injected faults. To measure a redislab node in "live", create the lab with
         `own_process=True`.
 
         Args:
-            test: The name of a test of redis-benchmark, or a command as a list of words.
+            test: The name of a redis-benchmark test, or a command as a list of arguments.
             node: The node.
             options: Arguments for `redislab.benchmark.run`: `clients`, `requests`, `duration_s`,
-                `payload` in bytes, `pipeline`, `rate` in requests a second, and others.
+                `payload` in bytes, `pipeline`, `rate` in requests per second, and others.
         """
         from redislab import benchmark
 
@@ -425,16 +421,16 @@ class Lab(TimedLab):
         return benchmark.run(settings)
 
     def benchmark(self, *words: str, node: Named | None = None) -> str:
-        """The report that `redislab benchmark` prints for a node.
+        """Run `redislab benchmark` against a node and return its output.
+
+        In "sim", the benchmark runs in virtual time, so the figures are computed, not measured.
 
         Args:
-            words: The options, as on the command line: `lab.benchmark("-t", "get", "-q")`.
+            args: The command-line arguments: `lab.benchmark("-t", "get", "-q")`.
             node: The node.
 
-        In "sim" the load runs in virtual time, so the figures are computed and not measured.
-
         Raises:
-            RuntimeError: The benchmark could not run. The message has its words.
+            RuntimeError: The benchmark failed. The message contains its error output.
         """
         from redislab.labs.reports import report
 
@@ -444,7 +440,7 @@ class Lab(TimedLab):
 
     @contextmanager
     def _making(self) -> Iterator[None]:
-        """Several nodes are started in here: a lab that does not come about leaves nothing."""
+        """Show progress while the nodes start, and close the lab if startup fails."""
         try:
             with progress.Progress(self._describe_start):
                 yield
@@ -457,7 +453,7 @@ class Lab(TimedLab):
         return f"starting {name}, {len(self.nodes)} nodes up, {self.now:.1f} s of lab time"
 
     def _check_room(self, limit: int = MAX_NODES) -> None:
-        """Raise ValueError if one more node would be too many."""
+        """Raise ValueError if one more node would exceed the limit."""
         states = [self._world.state(name) for name in self.nodes]
         check_nodes(1 + sum(state in {"running", "paused"} for state in states), limit)
 
@@ -470,21 +466,21 @@ class Lab(TimedLab):
             raise
 
     def _one(self, node: Named | None) -> str:
-        """The name of a node; None is the only one.
+        """Resolve a node argument to a name. None means the lab's only node.
 
         Raises:
-            KeyError: there is no such node, or None could be any of several.
+            KeyError: There is no such node, or None is ambiguous.
         """
         if node is None and len(self.nodes) != 1:
             raise KeyError(f"which node? There are {', '.join(self.nodes) or 'none'}")
         return self.find(node).name
 
     def _ask(self, name: str) -> Mapping[str, Any] | None:
-        """A node's INFO; None when it does not answer."""
+        """Return a node's INFO fields, or None if it does not respond."""
         if self._world.state(name) != "running":
             return None
         client = self._observer(name)
-        # A connection may still be of the node's earlier run: then a second one tells.
+        # The pooled connection may predate a restart of the node, so retry once.
         for _ in range(2):
             try:
                 return cast("Mapping[str, Any]", client.info(*self._sections))
@@ -496,7 +492,7 @@ class Lab(TimedLab):
         return None
 
     def _observer(self, name: str) -> redis.Redis:
-        """A client of a node on a host of its own, that no fault of a scenario touches."""
+        """Return the cached client on the observer host, which injected faults do not affect."""
         client = self._observers.get(name)
         if client is None:
             client = self._observers[name] = self._world.client(
@@ -510,7 +506,7 @@ class Lab(TimedLab):
         return client
 
     def _password_of(self, name: str) -> str | None:
-        """What a node asks for."""
+        """Return the password that a node requires."""
         return self._password
 
     def _snapshot_of(self, handle: NodeHandle) -> NodeSnapshot:

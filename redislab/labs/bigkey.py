@@ -1,9 +1,9 @@
-"""Moving one key between two servers, and who waits meanwhile.
+"""Experiment: measure how long MIGRATE of a large key blocks both servers.
 
-MIGRATE packs a key, sends it, waits until the other server has it, and deletes it. Neither server
-runs another command in its part of that, so whoever asks one of them waits (`migrateCommand` in
-`src/cluster.c` of Redis 7.0). Here two clients ask all the time, one at either end, and tell how
-long their worst answer took.
+MIGRATE serializes a key, sends it, waits until the target has restored it, and deletes it. Neither
+server runs other commands during its part of that work, so their clients wait (`migrateCommand` in
+`src/cluster.c` of Redis 7.0). One client pings each server continuously and reports its worst
+latency.
 """
 
 from __future__ import annotations
@@ -31,16 +31,16 @@ _SETTLE_SECONDS = 0.05
 
 @dataclass(frozen=True, slots=True)
 class Stall:
-    """One key on its way; times in seconds.
+    """The timings of one key migration, in seconds.
 
     Attributes:
-        world: of the servers.
-        kind: of value.
-        elements: how many it has, each with a name of 20 bytes.
-        payload: its size in bytes as it is sent.
-        took: the command.
-        source: the longest wait of a client of the server that it left.
-        target: likewise where it went.
+        world: The world that the servers ran in.
+        kind: The type of the value.
+        elements: The number of elements, 20 bytes each.
+        payload: The serialized size of the key, in bytes.
+        took: The duration of MIGRATE.
+        source: The worst client latency on the source server.
+        target: The worst client latency on the target server.
     """
 
     world: WorldName
@@ -53,11 +53,11 @@ class Stall:
 
 
 class Pair:
-    """Two servers, and a key that moves from one to the other.
+    """Two servers between which a large key is migrated.
 
     Args:
         world: "live" or "redis". In "sim", commands take no time.
-        options: Further arguments for `SingleLab`, such as `own_process=True`.
+        options: Additional arguments for `SingleLab`, such as `own_process=True`.
 
     Raises:
         ValueError: The world is "sim".
@@ -82,18 +82,18 @@ class Pair:
         self.close()
 
     def close(self) -> None:
-        """Stop both."""
+        """Stop both servers."""
         for lab in self._labs:
             lab.close()
 
     def move(self, kind: Kind, elements: int, *, times: int = 1) -> Stall:
-        """Fill a key, move it, and measure who waits.
+        """Create a large key, migrate it, and measure the client latency on both servers.
 
         Args:
-            kind: of value.
-            elements: how many it has, one at least.
-            times: how often it moves, to and fro, since other programs run too; the move whose
-                source had the middle wait is what is returned.
+            kind: The type of the value.
+            elements: The number of elements, at least 1.
+            times: The number of migrations, back and forth, to filter out noise from other
+                processes. The run with the median latency on the source is returned.
         """
         here, there = self._labs
         client: Any = here.client(socket_timeout=_TIMEOUT_SECONDS)
@@ -110,7 +110,7 @@ class Pair:
 
 
 def _moved(here: SingleLab, there: SingleLab) -> tuple[float, float, float]:
-    """How long a move took, and the longest waits at the source and at the target, in seconds."""
+    """Return the duration of MIGRATE and the worst source and target latencies, in seconds."""
     client = here.client(socket_timeout=_TIMEOUT_SECONDS)
     with _Asker(here) as source, _Asker(there) as target:
         time.sleep(_SETTLE_SECONDS)
@@ -123,7 +123,7 @@ def _moved(here: SingleLab, there: SingleLab) -> tuple[float, float, float]:
 
 
 def _filling(kind: Kind, elements: int) -> Iterator[list[Any]]:
-    """The commands that make the key."""
+    """Yield the commands that create the key."""
     for begin in range(0, elements, _BATCH):
         numbers = range(begin, min(elements, begin + _BATCH))
         names = [f"{number:0{ELEMENT_BYTES}d}" for number in numbers]
@@ -135,10 +135,10 @@ def _filling(kind: Kind, elements: int) -> Iterator[list[Any]]:
 
 
 class _Asker:
-    """A client that asks PING about a thousand times a second, in a thread of its own.
+    """A background thread that sends PING about 1,000 times per second.
 
     Attributes:
-        worst: its longest wait so far, in seconds.
+        worst: The highest latency so far, in seconds.
     """
 
     def __init__(self, lab: SingleLab) -> None:

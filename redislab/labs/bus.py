@@ -1,14 +1,12 @@
-"""A real cluster whose bus is measured: how many messages its nodes send, and how many bytes.
+"""Measure the messages and bytes on the cluster bus of real Redis servers.
 
-The nodes are real redis-servers. They count their own messages by type, and `CLUSTER INFO` tells;
-bytes they do not count, so the lab does. Each node announces the port of a meter in the place of
-its bus, whoever dials it reaches the meter, and the meter passes on what comes and counts it. A
-message begins with the four letters `RCmb` and says how long it is (`clusterMsg` in
-`src/cluster.h` of Redis 7.0), so the meter can tell one from the next.
+The servers count their messages by type in `CLUSTER INFO`, but not the bytes. So each node
+announces the port of a counting TCP proxy (`BusMeter`) as its bus port. A bus message starts with
+the signature `RCmb` and its length (`clusterMsg` in `src/cluster.h` of Redis 7.0), which lets the
+proxy split the stream into messages.
 
-The cluster is not put together by MEET, which takes its time: each node begins with a file
-`nodes.conf` that knows all the others, as a node has that is started again. Every node is a master
-with its share of the slots.
+Forming a cluster with MEET is slow, so each node starts with a `nodes.conf` that already lists all
+the others, as after a restart. Every node is a master with an equal share of the slots.
 """
 
 from __future__ import annotations
@@ -39,13 +37,13 @@ _LOOK_SECONDS_MAX = 60.0
 
 @dataclass(frozen=True, slots=True)
 class _Known:
-    """What the nodes know of one of them at one moment.
+    """Counts of how the other nodes see one node at a point in time.
 
     Attributes:
-        seconds: since the lab began.
-        aware: how many of the others have it in their tables.
-        suspecting: how many take it to be PFAIL.
-        failing: how many take it to be FAIL.
+        seconds: The lab time.
+        aware: The number of nodes that have it in their node table.
+        suspecting: The number of nodes that flag it PFAIL.
+        failing: The number of nodes that flag it FAIL.
     """
 
     seconds: float
@@ -55,13 +53,13 @@ class _Known:
 
 
 class Meter:
-    """Stands in front of a node's bus, and counts what passes, both ways.
+    """A TCP proxy in front of a node's bus port that counts the traffic in both directions.
 
     Attributes:
-        bytes: what passed.
-        sizes: how many messages of which kind and size.
-        first: the first message of each kind, whole.
-        connections: those that stand.
+        bytes: The total number of bytes forwarded.
+        sizes: The number of messages by type and size.
+        first: The first complete message of each type.
+        connections: The open connections.
     """
 
     def __init__(self, target: tuple[str, int]) -> None:
@@ -73,22 +71,22 @@ class Meter:
         self._server: asyncio.Server | None = None
 
     async def listen(self, port: int) -> None:
-        """Take connections on a port."""
+        """Accept connections on a port."""
         host, _ = self.target
         loop = asyncio.get_running_loop()
         self._server = await loop.create_server(lambda: _Near(self), host, port)
 
     async def close(self) -> None:
-        """Take no more, and drop those there are."""
+        """Stop listening and abort all open connections."""
         if self._server is not None:
             self._server.close()
         for near in list(self.connections):
             near.abort()
-        # A transport is closed in the next turn of the loop.
+        # A transport closes in the next iteration of the event loop.
         await asyncio.sleep(0)
 
     def count(self, message: bytes) -> None:
-        """A whole message has passed."""
+        """Count a complete bus message."""
         number = int.from_bytes(message[12:14])
         kind = _KINDS.get(number, f"type {number}")
         self.sizes[kind, len(message)] += 1
@@ -96,7 +94,7 @@ class Meter:
 
 
 class _Reader:
-    """Takes one direction of a connection apart into messages."""
+    """Splits one direction of a connection into bus messages and counts them."""
 
     def __init__(self, meter: Meter) -> None:
         self._meter = meter
@@ -130,7 +128,7 @@ class _Far(asyncio.Protocol):
 
 
 class _Near(asyncio.Protocol):
-    """The connection of somebody who dials the meter."""
+    """The connection from a peer to the meter."""
 
     transport: asyncio.Transport
 
@@ -160,7 +158,7 @@ class _Near(asyncio.Protocol):
             self._far.close()
 
     def abort(self) -> None:
-        """Drop both ends."""
+        """Abort both connections."""
         if self._dialing is not None:
             self._dialing.cancel()
         for end in (self.transport, self._far):
@@ -181,13 +179,13 @@ class _Near(asyncio.Protocol):
 
 
 class BusLab(Lab):
-    """A Redis Cluster of real servers, all of them masters.
+    """A Redis Cluster of real servers, all masters, for measuring the cluster bus.
 
     Args:
         nodes: The number of servers, at most 120.
         timeout: `cluster-node-timeout`, in seconds.
-        metered: Counts the messages and bytes on the cluster bus.
-        seed: The source of the servers' ids.
+        metered: Count the messages and bytes on the cluster bus.
+        seed: The seed for the node IDs.
 
     Raises:
         ProgramMissingError: No real server is installed. The message names the package.
@@ -210,14 +208,14 @@ class BusLab(Lab):
             self._begin(nodes, metered=metered)
 
     def close(self) -> None:
-        """Stop everything and leave nothing behind. May be called again."""
+        """Stop all nodes and meters. This method is idempotent."""
         if not self.closed:
             for meter in self.meters:
                 self.run(meter.close())
         super().close()
 
     def snapshot(self) -> dict[str, int]:
-        """How many messages the nodes have sent so far, all together, by type."""
+        """Return the total number of bus messages sent so far, by type."""
         sent: Counter[str] = Counter()
         for node in self.nodes:
             for name, value in self._info(node).items():
@@ -227,18 +225,18 @@ class BusLab(Lab):
         return dict(sent)
 
     def traffic(self, seconds: float) -> Traffic:
-        """Let time pass, and count."""
+        """Run for the given number of seconds and return the bus traffic in that time."""
         before = (self.snapshot(), self.metered_bytes, self.now)
         self.run_for(seconds)
         return self.traffic_since(*before)
 
     def traffic_since(self, sent: Mapping[str, int], passed: int, began: float) -> Traffic:
-        """Count what was sent since a moment, which has to be some messages ago.
+        """Return the bus traffic since an earlier time. Messages must have been sent since then.
 
         Args:
-            sent: the `snapshot` of that moment.
-            passed: its `metered_bytes`; without meters, no bytes are counted.
-            began: when it was, by `now`.
+            sent: The result of `snapshot` at that time.
+            metered_bytes: The byte count at that time. Without meters, no bytes are counted.
+            began: The value of `now` at that time.
         """
         now = self.snapshot()
         pings, pongs = (now.get(kind, 0) - sent.get(kind, 0) for kind in ("ping", "pong"))
@@ -247,12 +245,12 @@ class BusLab(Lab):
 
     @property
     def metered_bytes(self) -> int:
-        """What has passed the meters so far."""
+        """The number of bytes that have passed the meters so far."""
         return sum(meter.bytes for meter in self.meters)
 
     @property
     def sizes(self) -> Counter[tuple[str, int]]:
-        """How many messages of which kind and size have passed the meters."""
+        """The number of messages that have passed the meters, by type and size."""
         found: Counter[tuple[str, int]] = Counter()
         for meter in self.meters:
             found.update(meter.sizes)
@@ -260,7 +258,7 @@ class BusLab(Lab):
 
     @property
     def samples(self) -> dict[str, list[bytes]]:
-        """Messages of each kind that have passed the meters, whole: the first one of each meter."""
+        """Sample messages by type: the first complete one that each meter saw."""
         found: dict[str, list[bytes]] = {}
         for meter in self.meters:
             for kind, message in meter.first.items():
@@ -268,13 +266,13 @@ class BusLab(Lab):
         return found
 
     def news(self) -> list[float]:
-        """Let a node join, and see when each of the others has heard of it.
+        """Add a node, and return the times at which the other nodes learn about it.
 
-        It knows nobody, and MEET introduces it to the first one, as `redis-cli --cluster add-node`
-        does. Times are in seconds since that one took it in, ascending.
+        CLUSTER MEET introduces the new node to the first node only, as `redis-cli --cluster
+        add-node` does. Times are in seconds since the first node accepted it, in ascending order.
 
         Raises:
-            TimeoutError: somebody had not heard of it after a minute.
+            TimeoutError: Some node had not learned about it after a minute.
         """
         first, others = self.find(), len(self.nodes)
         node = self._start(NodeSpec(config=self._config()))
@@ -287,12 +285,12 @@ class BusLab(Lab):
         return [round(at - heard[0], 3) for at in heard]
 
     def detection(self) -> Detection:
-        """Let a node stand still, see when the others find out, and let it go on.
+        """Pause a node, measure when the others detect the failure, and resume it.
 
-        It is the last one of those that the cluster began with.
+        The node is the last of the cluster's initial nodes.
 
         Raises:
-            TimeoutError: they had not agreed after a minute.
+            TimeoutError: The other nodes had not all flagged it FAIL after a minute.
         """
         name, others = list(self.nodes)[self._founders - 1], len(self.nodes) - 1
         began = self.now
@@ -336,7 +334,7 @@ class BusLab(Lab):
             self.run_for(_LOOK_SECONDS)
 
     def _is_linked(self, name: str) -> bool:
-        """Whether a node is connected to all others, and has had their first answers."""
+        """Return whether a node is connected to all others and has received their first pongs."""
         lines = [line.split() for line in self._command(name, "NODES").splitlines()]
         others = [words for words in lines if "myself" not in words[2]]
         return all(words[4] == "0" and words[7] == "connected" for words in others)
@@ -349,7 +347,7 @@ class BusLab(Lab):
         }
 
     def _looks(self, name: str) -> Iterator[_Known]:
-        """What the others know of a node, again and again, for a minute at most."""
+        """Repeatedly yield how the other nodes see a node, for at most a minute."""
         ends = self.now + _LOOK_SECONDS_MAX
         while self.now < ends:
             yield self._known(name)
@@ -372,21 +370,21 @@ class BusLab(Lab):
         return _Known(self.now, aware, suspecting, failing)
 
     def _command(self, name: str, *words: str | int) -> str:
-        """What CLUSTER with some words answers."""
+        """Send a CLUSTER subcommand and return the raw reply."""
         if name not in self._asked:
             self._asked[name] = self.client(name, at=OBSERVER, decode_responses=True)
-        # With words of its own redis-py would take the answer apart.
+        # Otherwise redis-py's callbacks would parse the reply.
         self._asked[name].response_callbacks.clear()
         return str(self._asked[name].execute_command("CLUSTER", *words))
 
     def _info(self, name: str) -> dict[str, str]:
-        """CLUSTER INFO, as a table."""
+        """Return the fields of CLUSTER INFO."""
         lines = self._command(name, "INFO").splitlines()
         return dict(line.split(":", 1) for line in lines if ":" in line)
 
 
 def _nodes_conf(ids: Sequence[str], ports: Sequence[int], buses: Sequence[int], myself: int) -> str:
-    """The file of a node that knows all the others, as Redis writes it."""
+    """Return a `nodes.conf` that lists all nodes, in the format that Redis writes."""
     lines = []
     count = len(ids)
     for number, (name, port, bus) in enumerate(zip(ids, ports, buses, strict=True)):

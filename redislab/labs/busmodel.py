@@ -1,25 +1,26 @@
-"""The rules of Cluster's bus, node by node: who pings whom when, and what a message tells.
+"""A fast model of the Redis Cluster gossip protocol: pings, gossip entries and failure flags.
 
-Every node of a Cluster keeps a connection to every other one, and on it they ping each other. A
-message has a header, in which the sender tells all about itself, and some gossip entries, each
-about another node, drawn at random. Here that is plain functions over a `Bus`, which is plain
-state. They follow `clusterCron`, `clusterSendPing`, `clusterProcessGossipSection`,
-`markNodeAsFailingIfNeeded` and `clearNodeFailureIfNeeded` in `src/cluster.c` of Redis 7.0:
+Every node keeps a bus connection to every other node and pings it. A message has a header that
+describes the sender, and gossip entries about randomly chosen other nodes. The model consists of
+plain functions over the state in a `Bus`. They follow `clusterCron`, `clusterSendPing`,
+`clusterProcessGossipSection`, `markNodeAsFailingIfNeeded` and `clearNodeFailureIfNeeded` in
+`src/cluster.c` of Redis 7.0:
 
-- ten times a second a node looks at what it knows; every tenth time it pings, of five nodes drawn
-  at random, the one whose pong is oldest;
-- each time it pings whoever's pong is older than half of `cluster-node-timeout`;
-- since Redis 4.0 a gossip entry counts as a pong: it says, in whole seconds, when its sender had
-  one, and whoever has none as young believes it. `trusts=False` is the time before;
-- a node that is new is known to one of the others, which tells of it as of any other;
-- who has had no pong for a ping within `cluster-node-timeout` is PFAIL for its pinger, which tells
-  of it in every message from its next look on; a node that takes it to be PFAIL itself, and is told
-  so by a majority of the masters, itself counted, makes it FAIL and tells everybody at once.
+- A node runs its cron ten times per second. On every tenth tick it samples five random nodes and
+  pings the one with the oldest pong.
+- On every tick it pings each node whose last pong is older than half of `cluster-node-timeout`.
+- Since Redis 4.0, a gossip entry counts as a pong: it carries the sender's last pong time in whole
+  seconds, and the receiver adopts that time if it is newer. `trust_gossip=False` models older
+  versions.
+- A new node is known to one other node, which gossips about it like about any other.
+- A node flags a peer PFAIL if a ping goes unanswered for `cluster-node-timeout`, and reports that
+  in every message from its next tick on. If it has flagged the peer itself and a majority of the
+  masters (itself included) report the same, it flags the peer FAIL and broadcasts that.
 
-Left out is what does not matter on a network that works: a message arrives at once, clocks agree,
-and no node is slow. A connection on which nothing comes is not dialed anew, as Redis does after
-half a timeout. Nodes that a bus begins with are masters with slots; one that joins has no slots.
-A node is a number; times are in seconds.
+The model omits what does not matter on a healthy network: messages arrive instantly, clocks agree,
+and no node is slow. A silent connection is not reestablished, as Redis does after half a timeout.
+The initial nodes are masters with slots; a node that joins has none. Nodes are identified by
+number, and times are in seconds.
 """
 
 from __future__ import annotations
@@ -39,28 +40,28 @@ from redislab.cluster.rhythm import (
 )
 
 NEVER = -inf
-"""The time of a pong that there has not been."""
+"""The pong time of a node from which no pong has been received."""
 
-# A look comes a little more than a tenth of a second after the one before.
+# Cron ticks are slightly more than a tenth of a second apart.
 _LATE = 0.001
 _ORDERS = 100
 
 Why = Literal["random", "due", "fail"]
-"""Why a message is sent: the random ping, a pong that is too old, or a verdict."""
+"""The reason for a message: the random ping, an outdated pong, or a FAIL broadcast."""
 
 What = Literal["hears", "fail?", "fail", "well"]
-"""What a node finds out about another one."""
+"""The change in a node's view of a peer: discovered, PFAIL, FAIL or recovered."""
 
 
 @dataclass(frozen=True, slots=True)
 class Sent:
-    """A ping, with the pong that answers it, or a verdict.
+    """A ping together with its pong, or a FAIL broadcast.
 
     Attributes:
-        sender: whose it is.
-        receiver: whom it goes to.
-        why: it is sent.
-        answered: by a pong; a node that is silent does not, and a verdict has no answer.
+        sender: The sending node.
+        receiver: The receiving node.
+        reason: The reason for the message.
+        answered: Whether a pong came back. False for a silent receiver and for a FAIL broadcast.
     """
 
     sender: int
@@ -71,14 +72,14 @@ class Sent:
 
 @dataclass(frozen=True, slots=True)
 class Happened:
-    """A node has found out something about another one.
+    """A change in one node's view of another node.
 
     Attributes:
-        time: when.
-        node: who.
-        what: it has heard of it, takes it to be PFAIL or FAIL, or to be well again.
-        about: the other one.
-        source: who told it; itself if nobody did.
+        time: The time of the change.
+        node: The node whose view changed.
+        kind: Whether it discovered the other node, flagged it PFAIL or FAIL, or saw it recover.
+        about: The other node.
+        source: The node that sent the information, or `node` if it found out by itself.
     """
 
     time: float
@@ -90,22 +91,22 @@ class Happened:
 
 @dataclass(slots=True)
 class Node:
-    """What one node knows of all others, itself among them.
+    """One node's view of the cluster, including itself.
 
     Attributes:
-        number: which one it is.
-        moment: when in a tenth of a second it looks, in seconds.
-        tenth: in which of ten looks it pings at random.
-        known: whom it knows, itself included.
-        knows: the same, by number.
-        pongs: by number, when it last knew of a pong; its own is of no age.
-        told: the same as its gossip says it, in whole seconds.
-        source: by number, who told of that pong; itself, if it has had it.
-        pinged: who has not answered a ping, and since when.
-        suspects: who is PFAIL, and since when.
-        failed: who is FAIL, and since when.
-        reports: about whom others say that it does not answer: who, and when.
-        due: whom to look at in which of its looks, instead of at everybody each time.
+        number: The node's number.
+        tick_offset: The offset of its cron tick within each tenth of a second, in seconds.
+        random_ping_phase: Selects the one tick in ten on which it pings a random node.
+        known: The nodes that it knows, including itself.
+        knows: Whether it knows each node, indexed by number.
+        pongs: The last known pong time of each node. Its own is infinity.
+        gossip_pongs: The same times as it sends them in gossip, truncated to whole seconds.
+        source: The node that reported each of those pongs, or itself if it received the pong.
+        pinged: The nodes with an unanswered ping, and the time of that ping.
+        suspects: The nodes flagged PFAIL, and since when.
+        failed: The nodes flagged FAIL, and since when.
+        reports: The failure reports about each node: the report time by reporter.
+        due: The nodes to check on each future tick, which avoids scanning all nodes every tick.
     """
 
     number: int
@@ -125,25 +126,26 @@ class Node:
 
 @dataclass(slots=True)
 class Bus:
-    """A cluster, and what has been sent on its bus.
+    """The state of the modeled cluster and its message counters.
 
     Attributes:
-        timeout: its `cluster-node-timeout`.
-        trusts: whether a gossip entry counts as a pong.
-        random: where all chance comes from.
-        nodes: all of them.
-        masters: how many have slots, and with them a vote.
-        now: seconds since it began.
-        looks: tenths of a second since then.
-        silent: who says nothing, and since when.
-        pings: how many were sent.
-        pongs: how many of them were answered.
-        believed: how many gossip entries told of a younger pong.
-        events: what nodes have found out.
-        sent: what was sent, if somebody wants to know; it is for them to empty it.
-        turns: the nodes in the order in which they look in each tenth of a second.
-        orders: orders of all nodes, in each of them twice, to draw entries from.
-        calm: whether all know each other and all answer, so that most rules have nothing to do.
+        timeout: `cluster-node-timeout`.
+        trust_gossip: Whether a gossip entry counts as a pong.
+        random: The source of all random choices.
+        nodes: All nodes.
+        masters: The number of nodes that have slots and therefore a vote.
+        now: The model time.
+        ticks: The model time in tenths of a second.
+        silent: The unresponsive nodes, and since when.
+        pings: The number of pings sent.
+        pongs: The number of pings answered.
+        believed: The number of gossip entries that carried a newer pong time.
+        events: The changes in the nodes' views.
+        sent: A log of the messages, or None to disable it. The caller is responsible for clearing
+            it.
+        tick_order: The nodes in the order in which they run within each tenth of a second.
+        permutations: Shuffled node lists, each repeated twice, to sample gossip entries from.
+        healthy: Whether all nodes know each other and respond, which enables a fast path.
     """
 
     timeout: float
@@ -165,21 +167,21 @@ class Bus:
 
 
 def make_bus(nodes: int, timeout: float, *, seed: int = 0, trusts: bool = True) -> Bus:
-    """A cluster in which all know each other, and have talked for a while.
+    """Create a cluster whose nodes know each other and have recently exchanged pongs.
 
     Args:
-        nodes: how many, two at least.
-        timeout: its `cluster-node-timeout`.
-        seed: of all chance.
-        trusts: whether a gossip entry counts as a pong, as it does since Redis 4.0.
+        nodes: The number of nodes, at least 2.
+        timeout: `cluster-node-timeout`.
+        seed: The seed for all random choices.
+        trust_gossip: Whether a gossip entry counts as a pong, as it does since Redis 4.0.
 
     Raises:
-        ValueError: there are fewer than two nodes.
+        ValueError: There are fewer than two nodes.
     """
     if nodes < 2:
         raise ValueError(f"a bus of {nodes} nodes: it takes two to talk")
     bus = Bus(timeout, trusts, Random(f"bus/{nodes}/{timeout}/{seed}"), masters=nodes)
-    # Late enough for every pong so far to have a time above zero.
+    # Start late enough that all earlier pongs have positive times.
     bus.looks = ceil(timeout) * LOOKS_A_SECOND
     bus.now = bus.looks / LOOKS_A_SECOND
     draw = bus.random.random
@@ -195,13 +197,13 @@ def make_bus(nodes: int, timeout: float, *, seed: int = 0, trusts: bool = True) 
 
 
 def run(bus: Bus, seconds: float) -> None:
-    """Let time pass, a tenth of a second at least."""
+    """Advance the model by the given time, but at least by one tick."""
     for _ in range(max(1, round(seconds * LOOKS_A_SECOND))):
         step(bus)
 
 
 def step(bus: Bus) -> None:
-    """Let a tenth of a second pass, in which every node looks once."""
+    """Advance the model by a tenth of a second, running every responsive node's cron once."""
     bus.calm = bus.calm or _is_calm(bus)
     began = bus.looks / LOOKS_A_SECOND
     for node in bus.turns:
@@ -213,9 +215,9 @@ def step(bus: Bus) -> None:
 
 
 def add(bus: Bus, known_to: int = 0) -> int:
-    """Let a node join, and return its number: CLUSTER MEET has introduced it to one other.
+    """Add a node, as after CLUSTER MEET with the node `known_to`, and return its number.
 
-    Nobody announces it. It knows that one, and hears of the others from it.
+    There is no broadcast: the new node learns about the others from that node's gossip.
     """
     number, count = len(bus.nodes), len(bus.nodes) + 1
     for node in bus.nodes:
@@ -230,26 +232,26 @@ def add(bus: Bus, known_to: int = 0) -> int:
     _members_changed(bus)
     _meet(bus, new, known_to, new)
     _meet(bus, friend, number, friend)
-    # They have shaken hands.
+    # The handshake is complete.
     _has_pong(bus, new, known_to)
     _has_pong(bus, friend, number)
     return number
 
 
 def silence(bus: Bus, number: int) -> None:
-    """Let a node say nothing any more, as if its machine had lost its cable.
+    """Make a node unresponsive, as if its network cable were pulled.
 
-    Nobody is told that a connection broke.
+    Its peers do not see a broken connection.
     """
     bus.silent.setdefault(number, bus.now)
     bus.calm = False
 
 
 def wake(bus: Bus, number: int) -> None:
-    """Let a node talk again; first it answers the pings that have waited for it."""
+    """Make a silenced node responsive again, starting with the pings that it missed."""
     if bus.silent.pop(number, None) is None:
         return
-    # What was to be looked at meanwhile is looked at now.
+    # Reschedule the checks that were due while it was silent.
     due = bus.nodes[number].due
     missed = [other for look in sorted(due) if look <= bus.looks for other in due.pop(look)]
     due.setdefault(bus.looks + 1, []).extend(missed)
@@ -261,12 +263,12 @@ def wake(bus: Bus, number: int) -> None:
 
 
 def _node(bus: Bus, number: int, pongs: list[float]) -> Node:
-    """A node that knows everybody, and has had these pongs."""
+    """Create a node that knows all others and has the given pong times."""
     count = len(pongs)
     pongs[number] = inf
     return Node(
         number,
-        # A node's looks are its own: when in a tenth of a second, and which of ten ping at random.
+        # Nodes are not synchronized: each has its own tick offset and random-ping phase.
         moment=bus.random.random() / LOOKS_A_SECOND,
         tenth=bus.random.randrange(LOOKS_A_SECOND),
         known=list(range(count)),
@@ -278,17 +280,17 @@ def _node(bus: Bus, number: int, pongs: list[float]) -> Node:
 
 
 def _whole(pong: float) -> float:
-    """The time of a pong as gossip tells it: cut to whole seconds."""
+    """Truncate a pong time to whole seconds, as a gossip entry does."""
     return pong if abs(pong) == inf else float(int(pong))
 
 
 def _members_changed(bus: Bus) -> None:
-    """What is drawn from, and in which order nodes have their turns."""
+    """Rebuild the tick order and the permutations after the set of nodes has changed."""
     count = len(bus.nodes)
     bus.turns = sorted(bus.nodes, key=lambda node: node.moment)
     bus.orders = []
-    # A message's entries are a window in one of these, which go around: to draw each entry by
-    # itself would be most of the work of a large cluster.
+    # A message's entries are a window into one of these lists, doubled so that it can wrap around.
+    # Sampling each entry separately would dominate the run time of a large cluster.
     for _ in range(_ORDERS):
         order = list(range(count))
         bus.random.shuffle(order)
@@ -296,7 +298,7 @@ def _members_changed(bus: Bus) -> None:
 
 
 def _is_calm(bus: Bus) -> bool:
-    """Whether all know each other and all answer, and nobody says otherwise any more."""
+    """Return whether all nodes know each other and respond, with no failure reports left."""
     count = len(bus.nodes)
     return not bus.silent and all(
         len(node.known) == count
@@ -314,14 +316,14 @@ def _note(bus: Bus, node: Node, what: What, about: int, source: Node) -> None:
 
 
 def _look(bus: Bus, node: Node) -> None:
-    """Ping one at random, ping those of whom nothing was heard for long, suspect who is silent."""
+    """Run one cron tick: ping a random node and all overdue ones, and flag timeouts as PFAIL."""
     pongs, pinged = node.pongs, node.pinged
     if (bus.looks + node.tenth) % LOOKS_A_SECOND == 0:
         drawn = bus.random.choices(node.known, k=DRAWN)
         able = [one for one in drawn if one != node.number and one not in pinged]
         if able:
             _ping(bus, node, [min(able, key=pongs.__getitem__)], "random")
-    # They are due by what was known then; a younger pong puts a ping off.
+    # These checks were scheduled from older pong times; a newer pong postpones the ping.
     due = node.due.pop(bus.looks, None)
     if due:
         limit = bus.now - bus.timeout / 2 + _LATE
@@ -337,14 +339,14 @@ def _look(bus: Bus, node: Node) -> None:
 
 
 def _plan(bus: Bus, node: Node, other: int) -> None:
-    """Note in which look the pong that a node has of another one is too old, the next at least."""
+    """Schedule a check for the tick at which a peer's pong gets too old, or for the next tick."""
     old = node.pongs[other] + bus.timeout / 2
     wait = 0 if old == NEVER else ceil((old - node.moment) * LOOKS_A_SECOND - _LATE)
     node.due.setdefault(max(bus.looks + 1, wait), []).append(other)
 
 
 def _ping(bus: Bus, node: Node, others: Iterable[int], why: Why) -> None:
-    """All pings of one look leave before an answer to any of them tells of the others."""
+    """Ping several nodes. All pings go out before the gossip in any pong is processed."""
     answering = []
     for other in others:
         bus.pings += 1
@@ -364,7 +366,7 @@ def _ping(bus: Bus, node: Node, others: Iterable[int], why: Why) -> None:
 
 
 def _has_pong(bus: Bus, node: Node, other: int) -> None:
-    """A pong has come: whoever sent it is well, unless it was FAIL not long ago."""
+    """Record a pong and clear the sender's failure flags, except a recent FAIL of a master."""
     node.pongs[other] = bus.now
     node.told[other] = float(int(bus.now))
     node.source[other] = node.number
@@ -381,15 +383,15 @@ def _has_pong(bus: Bus, node: Node, other: int) -> None:
         _note(bus, node, "well", other, node)
 
 
-# -- what a message tells --------------------------------------------------------------------------
+# -- gossip processing -----------------------------------------------------------------------------
 
 
 def _tell(bus: Bus, sender: Node, receiver: Node) -> None:
-    """The gossip of a message, ping or pong."""
+    """Apply the gossip section of a ping or pong to the receiver."""
     if not bus.calm:
         _tell_all(bus, sender, receiver)
     elif bus.trusts:
-        # The same for the case that nothing is amiss, which is nearly always, and nearly all work.
+        # Fast path for a healthy cluster, where the model spends nearly all of its time.
         told, held, mine = sender.told, receiver.pongs, receiver.told
         for about in _drawn_for(bus, sender):
             pong = told[about]
@@ -400,9 +402,9 @@ def _tell(bus: Bus, sender: Node, receiver: Node) -> None:
 
 
 def _tell_all(bus: Bus, sender: Node, receiver: Node) -> None:
-    """The gossip of a message where somebody is new, or silent."""
+    """Apply a gossip section while some node is new or unresponsive."""
     if not receiver.knows[sender.number]:
-        return  # whoever is not known may say what it wants
+        return  # gossip from an unknown sender is ignored
     for about in _drawn_for(bus, sender):
         if about in sender.failed:
             _report(bus, sender, receiver, about)
@@ -418,15 +420,15 @@ def _tell_all(bus: Bus, sender: Node, receiver: Node) -> None:
             receiver.pongs[about] = receiver.told[about] = sender.told[about]
             receiver.source[about] = sender.number
             bus.believed += 1
-    # A verdict of the receiver's ends the suspicion while they are gone through.
+    # Iterate over a copy: a FAIL broadcast by the receiver removes the suspect.
     for about, since in list(sender.suspects.items()):
-        # Suspects are counted at the beginning of a look, and from then on there is room for them.
+        # PFAIL nodes are counted at the start of a tick, and only then included in messages.
         if bus.now - since > 1 / LOOKS_A_SECOND - _LATE:
             _report(bus, sender, receiver, about)
 
 
 def _drawn_for(bus: Bus, sender: Node) -> list[int]:
-    """Whom a message is about."""
+    """Choose the nodes that a message gossips about."""
     draw, size = bus.random.random, len(bus.nodes)
     order = bus.orders[int(draw() * _ORDERS)]
     start = int(draw() * size)
@@ -435,7 +437,7 @@ def _drawn_for(bus: Bus, sender: Node) -> list[int]:
         drawn = order[start : start + count + 1]
         drawn.remove(sender.number if sender.number in drawn else drawn[-1])
         return drawn
-    # Neither itself, nor whom it has had no answer from, nor suspects, which have their own place.
+    # Skip the sender, nodes that never answered it, and PFAIL nodes, which are sent separately.
     left_out = {sender.number, *sender.suspects}
     told = sender.told
     for width in (count + len(left_out) + 1, size):
@@ -450,7 +452,7 @@ def _drawn_for(bus: Bus, sender: Node) -> list[int]:
 
 
 def _meet(bus: Bus, node: Node, other: int, source: Node) -> None:
-    """A node hears of another one for the first time: it pings it when it looks next."""
+    """Add a newly discovered peer to a node's table, and ping it on the next tick."""
     _note(bus, node, "hears", other, source)
     node.known.append(other)
     node.knows[other] = True
@@ -459,7 +461,7 @@ def _meet(bus: Bus, node: Node, other: int, source: Node) -> None:
 
 
 def _voices(bus: Bus, node: Node, about: int) -> int:
-    """How many others have told a node lately that a third one does not answer."""
+    """Return the number of unexpired failure reports that a node has about a peer."""
     reports = node.reports.get(about)
     if not reports:
         return 0
@@ -468,11 +470,11 @@ def _voices(bus: Bus, node: Node, about: int) -> int:
 
 
 def _report(bus: Bus, sender: Node, receiver: Node, about: int) -> None:
-    """A node is told that another one does not answer: it counts, and may come to a verdict."""
+    """Record a failure report, and broadcast FAIL if it completes a majority."""
     if about == receiver.number or not receiver.knows[about]:
         return
     receiver.reports.setdefault(about, {})[sender.number] = bus.now
-    # Who does not suspect it itself says nothing, and who has a vote counts itself.
+    # Only a node that has flagged the peer PFAIL itself acts. A master counts its own vote.
     if about in receiver.suspects:
         own = int(receiver.number < bus.masters)
         if _voices(bus, receiver, about) + own >= bus.masters // 2 + 1:
@@ -480,7 +482,7 @@ def _report(bus: Bus, sender: Node, receiver: Node, about: int) -> None:
 
 
 def _broadcast(bus: Bus, judge: Node, about: int) -> None:
-    """A verdict: it goes to everybody that the judge knows, and they take it as it is."""
+    """Send FAIL to every node that the sender knows; receivers accept it without checking."""
     for node in bus.nodes:
         told = judge.knows[node.number] and node.knows[about] and node.knows[judge.number]
         if not told or node.number in bus.silent or node.number == about or about in node.failed:

@@ -1,11 +1,11 @@
-"""A failover by hand: a client that knows one address only, and what a person does to its servers.
+"""Manual failover: a client with a fixed server address, and the operator's steps.
 
-The client writes numbered keys to the address that it was given, as a program does whose
-configuration names one server. When that server dies its writes fail until a person points it at
-another one. Every write is a key of its own with its number as the value, so the data of the server
-that takes the writes in the end say which acknowledged ones are left: the others are lost.
+The client writes numbered keys to one address, like an application whose configuration names a
+single server. When that server dies, writes fail until the operator points the client at another
+one. Each write uses its own key with its number as the value, so the final master's data shows
+which acknowledged writes survived and which were lost.
 
-What the person did, and when, is a list of `Step`; how it went is a `Run`.
+The operator's actions are a list of `OperatorStep`; the outcome is a `ManualFailoverResult`.
 """
 
 from __future__ import annotations
@@ -25,19 +25,19 @@ from redislab.labs.numbered import NumberedWriter, Write, missing_at
 from redislab.labs.replication import ReplicationLab
 from redislab.worlds.base import OBSERVER, check_rate
 
-TIMEOUT_SECONDS = 0.5  # how long the client waits for an answer or a connection
-SETTLE_SECONDS = 30.0  # how long the servers may take to be in step
+TIMEOUT_SECONDS = 0.5  # the client's read and connect timeout
+SETTLE_SECONDS = 30.0  # how long the replicas may take to catch up
 
 
 @dataclass(frozen=True, slots=True)
 class Step:
-    """Something that was done by hand.
+    """One action of the operator during a manual failover.
 
     Attributes:
-        time: when, in seconds of the lab's clock.
-        what: "kill", "look", "promote", "follow", "point" ...
-        node: to which server; "" for all.
-        detail: the other server of it; "" for none.
+        time: The lab time, in seconds.
+        what: The action: "kill", "look", "promote", "follow", "point" and so on.
+        node: The server that it applies to; "" for all.
+        detail: The second server involved; "" for none.
     """
 
     time: float
@@ -48,17 +48,17 @@ class Step:
 
 @dataclass(frozen=True, slots=True)
 class Run:
-    """How a failover by hand went, as the client saw it.
+    """The outcome of a manual failover, as the client saw it.
 
     Attributes:
-        began: when it began, in seconds of the lab's clock.
-        master: the server that failed.
-        heir: the server that takes the client's writes in the end.
-        downtime: the longest time between two acknowledged writes, in seconds.
-        acknowledged: how many writes were.
-        failures: how many failed, by what went wrong.
-        lost: the keys of acknowledged writes that are gone, in order.
-        steps: what was done.
+        began: The lab time at which the failover began, in seconds.
+        master: The server that failed.
+        heir: The new master, which takes the client's writes at the end.
+        downtime: The longest gap between two acknowledged writes, in seconds.
+        acknowledged: The number of acknowledged writes.
+        failures: The number of failed writes, by error.
+        lost: The keys of the acknowledged writes that were lost, in order.
+        steps: The operator's actions.
     """
 
     began: float
@@ -72,14 +72,14 @@ class Run:
 
     @property
     def failed(self) -> int:
-        """How many writes failed."""
+        """The number of failed writes."""
         return sum(self.failures.values())
 
     def seconds_to(self, what: str) -> float:
-        """How long after its beginning a step was first taken.
+        """Return the seconds from the start of the failover to the first step with this action.
 
         Raises:
-            LookupError: it never was.
+            LookupError: There is no such step.
         """
         for step in self.steps:
             if step.what == what:
@@ -88,19 +88,19 @@ class Run:
 
 
 class FixedWriter(NumberedWriter):
-    """A client that writes to one address until it is given another one, or is stopped.
+    """A writer that uses one server address until it is repointed or stopped.
 
-    It waits `TIMEOUT_SECONDS` for an answer, and does not try a write again that has failed; the
-    `error` of such a write is one of the words of `what_failed`.
+    It waits `TIMEOUT_SECONDS` for a reply and does not retry. The `error` of a failed write is a
+    label from `classify_error`.
 
     Args:
-        lab: whose servers it writes to.
-        node: the server at its address.
-        name: its keys begin with it.
-        rate: writes a second; after a silence it does not make up for what it could not write.
+        lab: The lab to write to.
+        node: The server to write to.
+        name: The writer's name, used as the key prefix.
+        rate: Writes per second. The writer does not catch up after an outage.
 
     Attributes:
-        address: the name of the server at its address.
+        address: The name of the server that it currently writes to.
     """
 
     is_listed = False
@@ -114,22 +114,22 @@ class FixedWriter(NumberedWriter):
 
     @property
     def failures(self) -> Counter[str]:
-        """How many writes failed, by what went wrong: they may have been written all the same."""
+        """The number of failed writes, by error. A server may still have applied them."""
         return failures_of(self.writes)
 
     def point_at(self, node: Named) -> None:
-        """Give it another address."""
+        """Send all further writes to another server."""
         self._lab.run(self._point_at(self._lab.find(node).name))
 
     def missing(self, node: Named | None = None, *, since: float = 0.0) -> list[Write]:
-        """The acknowledged writes that a server does not have.
+        """Return the acknowledged writes that a server does not have.
 
         Args:
-            node: which one; None is the one at the client's address.
-            since: only those sent from then on, in seconds of the lab's clock.
+            node: The server to check. None means the one that the client writes to.
+            since: Check only the writes sent at or after this lab time, in seconds.
 
         Raises:
-            redis.RedisError: the server does not answer.
+            redis.RedisError: The server does not respond.
         """
         where = self.address if node is None else node
         wanted = [write for write in self.acknowledged if write.sent >= since]
@@ -142,7 +142,7 @@ class FixedWriter(NumberedWriter):
         await before.aclose()
 
     async def _send(self, write: Write) -> str:
-        address = self.address  # it may have another one when the answer comes
+        address = self.address  # it may change before the reply arrives
         await self._client.set(write.key, write.number, ex=self._lab.keys_expire_s)
         return address
 
@@ -152,7 +152,7 @@ class FixedWriter(NumberedWriter):
 
 
 def client_of(lab: ReplicationLab, node: str) -> redis.asyncio.Redis:
-    """A client with one address, which gives up soon and does not try again."""
+    """Return an asyncio client for one server, with short timeouts and no retries."""
     return lab.async_client(
         node,
         socket_timeout=TIMEOUT_SECONDS,
@@ -164,11 +164,11 @@ def client_of(lab: ReplicationLab, node: str) -> redis.asyncio.Redis:
 def settle(lab: ReplicationLab, master: Named) -> None:
     """Write a key to the master, and wait until every other server has it.
 
-    A link that has just come up carries nothing yet: a master starts to send a replica what is
-    written when that one first confirms what it has, which it does once a second.
+    A link that has just come up carries no writes yet: the master starts streaming only after the
+    replica's first acknowledgment, which the replica sends once per second.
 
     Raises:
-        TimeoutError: some server did not get it in time.
+        TimeoutError: Some server did not receive the key in time.
     """
     with lab.client(master, at=OBSERVER) as client:
         client.set("settled", f"{lab.now:.3f}")
@@ -186,9 +186,9 @@ _CODES: dict[type[Exception], str] = {
 
 
 def what_failed(failure: BaseException) -> str:
-    """Why a write failed, in a word or two that do not depend on addresses."""
+    """Return a short label for a write error that does not depend on addresses."""
     text = str(failure)
-    for kind, code in _CODES.items():  # redis-py keeps them to itself
+    for kind, code in _CODES.items():  # redis-py strips these codes from the message
         if isinstance(failure, kind):
             return code
     if isinstance(failure, redis.TimeoutError | TimeoutError):
@@ -201,20 +201,20 @@ def what_failed(failure: BaseException) -> str:
 
 
 def failures_of(writes: Sequence[Write]) -> Counter[str]:
-    """How many of these writes failed, by what went wrong."""
+    """Count the failed writes by error."""
     return Counter(
         write.error for write in writes if write.ended is not None and not write.acknowledged
     )
 
 
 def longest_silence(writes: Sequence[Write], now: float) -> tuple[float, float]:
-    """When the longest time without an acknowledged write began and ended, in seconds.
+    """Return the start and end of the longest gap between acknowledged writes, in seconds.
 
-    A silence that goes on ends now; it counts only if a write has failed in it.
+    An ongoing gap ends at `now`, and counts only if the last write has failed.
 
     Args:
-        writes: in order, the first of them acknowledged.
-        now: the lab's clock.
+        writes: The writes in order; the first one must be acknowledged.
+        now: The current lab time.
     """
     ended = [write.ended for write in writes if write.acknowledged and write.ended is not None]
     if not ended:
@@ -226,7 +226,7 @@ def longest_silence(writes: Sequence[Write], now: float) -> tuple[float, float]:
 
 
 def silent_since(writes: Sequence[Write]) -> float | None:
-    """When the last write was acknowledged, if the latest one that ended has failed; else None."""
+    """Return the time of the last acknowledgment if the latest completed write failed, or None."""
     done = [write for write in writes if write.ended is not None]
     if not done or done[-1].acknowledged:
         return None
@@ -241,17 +241,17 @@ def run_of(
     since: float = 0.0,
     steps: Sequence[Step] = (),
 ) -> Run:
-    """How it went for a client, by the data of the server at its address now.
+    """Summarize a manual failover, checking for lost writes on the writer's current server.
 
     Args:
-        writer: which client.
-        master: the server that failed.
-        began: when it did, in seconds of the lab's clock.
-        since: which of the client's writes count: those sent from then on.
-        steps: what was done.
+        writer: The client that wrote during the failover.
+        master: The server that failed.
+        began: The lab time of the failure, in seconds.
+        since: Count only the writes sent at or after this lab time.
+        steps: The operator's actions.
 
     Raises:
-        redis.RedisError: the server at the client's address does not answer.
+        redis.RedisError: The writer's current server does not respond.
     """
     mine = [write for write in writer.writes if write.sent >= since and write.ended is not None]
     begin, end = longest_silence(mine, mine[-1].ended or 0.0) if mine else (began, began)

@@ -1,7 +1,7 @@
-"""Caches: Redis nodes that know nothing of each other.
+"""`CacheLab`: independent Redis servers for client-side sharding.
 
-No node tells a client where a key is. Whoever asks has to know which of them to ask, and when one
-is gone, whom to ask in its place: that is what `redislab.ring` is about.
+No server redirects clients, so a client must decide by itself which server holds a key, and which
+one to use when that server is down. `redislab.ring` implements that.
 """
 
 from __future__ import annotations
@@ -20,40 +20,40 @@ from redislab.worlds.base import NodeHandle, NodeSpec
 
 @dataclass(frozen=True, slots=True)
 class CachesSnapshot:
-    """The caches at one moment.
+    """The state of a `CacheLab` at a point in time.
 
     Attributes:
-        time: seconds since the lab began.
-        nodes: the caches, in the order of their numbers.
+        time: The lab time, in seconds.
+        nodes: The servers, in numeric order.
     """
 
     time: float
     nodes: tuple[NodeSnapshot, ...]
 
     def to_dict(self) -> dict[str, Any]:
-        """As plain data that turns into JSON."""
+        """Return the snapshot as JSON-serializable data."""
         return asdict(self)
 
 
 class CacheLab(Lab):
-    """Several Redis servers that know nothing of each other, in any world.
+    """Several independent Redis servers, in any world.
 
-    The servers are named `cache-1`, `cache-2`, and so on. `redislab.ring` chooses one for a key.
+    The servers are named `cache-1`, `cache-2`, and so on. `redislab.ring` maps keys to them.
 
     Args:
         caches: The number of servers, 1 to 50.
-        config: Directives of redis.conf for every server.
+        config: redis.conf directives for every server.
         world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
             runs the real programs.
-        seed: The source of everything that is left to chance.
-        options: Further arguments for the world; `redislab.labs.arguments.WorldOptions` lists them.
+        seed: The seed for all random choices.
+        options: Options for the world; see `redislab.labs.arguments.WorldOptions`.
 
     Raises:
         ValueError: The world does not exist, or the number is out of range.
-        ProgramMissingError: The world "redis" finds no server. The message names the package.
+        ProgramMissingError: No real server is installed. The message names the package.
     """
 
-    # They have no links to each other, and a fault between them would be none.
+    # The servers never connect to each other, so there are no links to inject faults into.
     relayed = False
 
     def __init__(
@@ -75,9 +75,9 @@ class CacheLab(Lab):
 
     @property
     def caches(self) -> list[NodeHandle]:
-        """The servers, in the order of their numbers."""
+        """The servers, in numeric order."""
         return list(self.nodes.values())
 
     def snapshot(self) -> CachesSnapshot:
-        """What the servers report now. One that does not answer is not `up`."""
+        """Return the current state of the servers. `up` is false for an unresponsive one."""
         return CachesSnapshot(self.now, tuple(self._snapshot_of(each) for each in self.caches))

@@ -1,4 +1,4 @@
-"""A Redis Cluster: masters that share the slots, and their replicas."""
+"""`ClusterLab`: a Redis Cluster of masters that share the hash slots, and their replicas."""
 
 from __future__ import annotations
 
@@ -31,9 +31,9 @@ if TYPE_CHECKING:
 _READY_SECONDS = 60.0
 _LOOK_SECONDS = 0.25
 KEYS_A_MOVE = 10
-"""So many keys go with one MIGRATE, as `redis-cli --cluster reshard` has it."""
+"""The number of keys per MIGRATE, as in `redis-cli --cluster reshard`."""
 MOVE_SECONDS = 60.0
-"""And so long it may take."""
+"""The default timeout of one MIGRATE."""
 CLIENT_TIMEOUT_SECONDS = 1.0
 _TIMEOUTS = dict.fromkeys(("socket_timeout", "socket_connect_timeout"), CLIENT_TIMEOUT_SECONDS)
 
@@ -42,7 +42,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
     """A Redis Cluster in any world.
 
     The nodes are named `redis-1`, `redis-2`, and so on: first the masters, then their replicas.
-    When the lab has been made, all of them agree on who serves which slot.
+    When the constructor returns, all nodes agree on the slot assignment.
 
         with ClusterLab(node_timeout_ms=2000) as lab:
             client = lab.client()  # a stock redis-py RedisCluster
@@ -53,19 +53,18 @@ class ClusterLab(FailoverLab[ClusterWriter]):
 
     Args:
         masters: The number of masters, 1 to 50. With fewer than three, no replica can be elected.
-        replicas: The number of replicas of each master. A cluster has at most 120 nodes.
+        replicas: The number of replicas per master. A cluster has at most 120 nodes.
         world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
             runs the real programs.
-        seed: The source of everything that is left to chance.
+        seed: The seed for all random choices.
         node_timeout_ms: `cluster-node-timeout`: milliseconds without a reply after which a node
             considers another one down.
-        password: The password of all nodes. The lab's clients know it.
-        config: Directives of redis.conf for every node.
-        real_servers: Which nodes are real ones: True for all, False for none, or their places, such
-            as [0, 2]. Place 0 is the first master. None leaves it to the world.
-        ready: Puts the cluster together, and waits until it serves. False starts nodes that do
-            not know each other.
-        options: Further arguments for the world.
+        password: The password of all nodes. The lab's clients use it automatically.
+        config: redis.conf directives for every node.
+        real_servers: Which nodes run a real server: True for all, False for none, or their indexes,
+            such as [0, 2]. Index 0 is the first master. None uses the world's default.
+        ready: Form the cluster and wait until it is up. False starts unconnected nodes.
+        options: Options for the world; see `redislab.labs.arguments.WorldOptions`.
 
     Raises:
         ValueError: The world does not exist, or a number is out of range.
@@ -117,15 +116,15 @@ class ClusterLab(FailoverLab[ClusterWriter]):
 
     @property
     def masters(self) -> list[NodeHandle]:
-        """The nodes that serve slots, as they report now."""
+        """The nodes that currently report serving slots."""
         return [self.nodes[name] for name in self.ask().claims()]
 
     def owner(self, key: str | bytes | int) -> NodeHandle:
-        """The node that serves a key, or a slot by its number.
+        """Return the node that serves a key, or a slot given by its number.
 
         Raises:
-            LookupError: No node that answers serves it.
-            ValueError: There is no slot with that number.
+            LookupError: No responding node serves the slot.
+            ValueError: The slot number is out of range.
         """
         if isinstance(key, str | bytes | bytearray | memoryview):
             slot = key_slot(key.encode() if isinstance(key, str) else bytes(key))
@@ -137,7 +136,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         return self.nodes[name]
 
     def replicas_of(self, master: Named) -> list[NodeHandle]:
-        """The replicas of a node, as they report now."""
+        """Return the nodes that currently report being replicas of a master."""
         name = self.find(master).name
         return [
             self.nodes[each.node.name]
@@ -155,20 +154,18 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         *,
         timeout: float = MOVE_SECONDS,
     ) -> None:
-        """Move slots with all their keys, as `redis-cli --cluster reshard` does.
-
-        The cluster keeps serving.
+        """Migrate slots and their keys while the cluster runs, like `redis-cli --cluster reshard`.
 
         Args:
-            target: The node that gets the slots.
-            slots: How many slots to move, or a list of their numbers.
-            source: The node that gives them. None takes an equal share from every other master.
-            timeout: Seconds that the keys of one MIGRATE may take. Large keys take long.
+            target: The master that receives the slots.
+            slots: The number of slots to migrate, or a list of slot numbers.
+            source: The master to take them from. None takes from all others, proportionally.
+            timeout: The timeout of each MIGRATE, in seconds. Large keys need longer.
 
         Raises:
-            ValueError: An end is not a master that answers, the source does not have these slots,
-                the masters disagree about the owner of one, or one is on its way to a third node.
-            redis.RedisError: A node refuses, or does not answer. The slots moved so far stay moved.
+            ValueError: The source or target is not a responding master, the source lacks the slots,
+                the masters disagree about an owner, or a slot is migrating to a third node.
+            redis.RedisError: A node returns an error or times out. Migrated slots stay migrated.
         """
         to, origin = self.find(target).name, None if source is None else self.find(source).name
         wanted = plans.slots_wanted(slots)
@@ -193,19 +190,19 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         use_empty_masters: bool = False,
         threshold: float = plans.THRESHOLD_PERCENT,
     ) -> list[tuple[str, str, int]]:
-        """Give every master its share of the slots, as `redis-cli --cluster rebalance` does.
+        """Even out the slots among the masters, like `redis-cli --cluster rebalance`.
 
         Args:
-            weights: By master, such as `{"redis-1": 2}`. The others have 1, and 0 empties a master.
-            use_empty_masters: Masters without slots get a share, too.
-            threshold: Nothing moves if every master is within so many percent of its share.
-                0 evens out any difference; redis-cli takes a 0 as "never".
+            weights: Weights by master, such as `{"redis-1": 2}`. The default is 1; 0 empties one.
+            use_empty_masters: Also give slots to masters that have none.
+            threshold: Do nothing if every master is within this percentage of its share. 0 evens
+                out any difference, unlike in redis-cli, where 0 means "never".
 
         Returns:
-            What has moved: the source's name, the target's, and how many slots.
+            The migrations performed, as (source name, target name, number of slots).
 
         Raises:
-            ValueError: A weight makes no sense, or a master does not answer.
+            ValueError: A weight is invalid, or a master does not respond.
             redis.RedisError: As for `reshard`.
         """
         if not isinstance(weights, Mapping | None):
@@ -224,7 +221,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
     def _move(
         self, slot: int, source: str, target: str, masters: list[str], timeout: float
     ) -> None:
-        """Move one slot: announce it at both ends, move its keys, and tell all masters."""
+        """Mark a slot as migrating at both ends, move its keys, and notify all masters."""
         origin, to = self.nodes[source], self.nodes[target]
         self.tell(to, "SETSLOT", slot, "IMPORTING", self.id_of(origin))
         self.tell(origin, "SETSLOT", slot, "MIGRATING", self.id_of(to))
@@ -233,24 +230,24 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         while keys := self.tell(origin, "GETKEYSINSLOT", slot, KEYS_A_MOVE):
             where = (to.host, to.port, "", 0, round(1000 * timeout))
             client.execute_command("MIGRATE", *where, *credentials, "KEYS", *keys)
-        # The new owner first: nobody can be sent to a node that does not know that it is one.
+        # Notify the new owner first, so that no client is redirected to it before it knows.
         for each in dict.fromkeys([target, source, *masters]):
             try:
                 self.tell(each, "SETSLOT", slot, "NODE", self.id_of(to))
             except redis.ResponseError as refusal:
-                # Who has given its last slot away may follow the new owner already, and knows it.
+                # A master that gave away its last slot may already be the new owner's replica.
                 if each == target or "only with masters" not in str(refusal):
                     raise
 
     def add_master(self, *, real: bool | None = None) -> NodeHandle:
-        """Add a master, as `redis-cli --cluster add-node` does. `reshard` gives it slots."""
+        """Add an empty master, like `redis-cli --cluster add-node`. Use `reshard` to fill it."""
         with self.done("add_master"):
             handle = self._join(self.ask(), real=real)
             self._until_it_serves(handle.name)
         return handle
 
     def add_replica(self, master: Named, *, real: bool | None = None) -> NodeHandle:
-        """Add a replica, as `redis-cli --cluster add-node --cluster-slave` does."""
+        """Add a replica, like `redis-cli --cluster add-node --cluster-slave`."""
         name = self.find(master).name
         with self.done("add_replica", name):
             now = self.ask()
@@ -261,12 +258,12 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         return handle
 
     def remove(self, node: Named) -> None:
-        """Remove a node, as `redis-cli --cluster del-node` does, and stop it.
+        """Remove a node from the cluster, like `redis-cli --cluster del-node`, and stop it.
 
-        Its replicas go to the master that has the fewest. A node that is down is only forgotten.
+        Its replicas move to the master with the fewest replicas. A down node is only forgotten.
 
         Raises:
-            ValueError: The node still has slots, or has been removed already.
+            ValueError: The node still has slots, or has already been removed.
         """
         name = self.find(node).name
         with self.done("remove", name):
@@ -288,14 +285,14 @@ class ClusterLab(FailoverLab[ClusterWriter]):
                 super().kill(name)
 
     def failover(self, replica: Named, how: str = "") -> None:
-        """Let a replica take its master's place, as `CLUSTER FAILOVER` does. No write is lost.
+        """Promote a replica with `CLUSTER FAILOVER`. Without `how`, no write is lost.
 
         Args:
             replica: The replica.
             how: "force" if the master is down, "takeover" if most masters are down.
 
         Raises:
-            ValueError: `how` is another word.
+            ValueError: `how` is not one of these values.
             redis.ResponseError: The node is not a replica, or its master is down.
             redis.ConnectionError: The replica is down.
         """
@@ -320,13 +317,12 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         at: str = CLIENT,
         **options: Any,
     ) -> Any:
-        """A blocking client of the cluster, a `RedisCluster` from redis-py.
+        """Return a blocking redis-py `RedisCluster` client.
 
         Args:
-            node: A node to talk to instead. The client then follows no redirection.
-            first: The node that the client asks for the table of slots. None means the first one
-                that runs.
-            at: The host that the client lives on.
+            node: Connect to this node only. The client then does not follow redirects.
+            first: The seed node to fetch the slot map from. None means the first running node.
+            at: The host that the client runs on.
             options: Arguments for redis-py.
         """
         self.settle_at(at)
@@ -346,10 +342,10 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         at: str = CLIENT,
         **options: Any,
     ) -> Any:
-        """An asyncio `RedisCluster` from redis-py; the arguments are those of `client`.
+        """Return an asyncio redis-py `RedisCluster` client; the arguments are those of `client`.
 
-        Like the lab's other asyncio clients it tries again once, unless `retry` says otherwise.
-        In "sim", only coroutines that `run` runs can use it.
+        Like the lab's other asyncio clients, it retries once unless you pass `retry`. In "sim", use
+        it only in coroutines that you pass to `run`.
         """
         self.settle_at(at)
         options.setdefault("password", self._password)
@@ -362,12 +358,12 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         return client
 
     def _entrance(self, first: Named | None) -> NodeHandle:
-        """The node that a client asks for the table of slots."""
+        """Return the node from which a client fetches its initial slot map."""
         running = [name for name in self.nodes if self._world.state(name) == "running"]
         return self.find(first or next(iter(running or self.nodes)))
 
     def slot_client(self, *, at: str = CLIENT, **options: Any) -> SlotClient:
-        """An asyncio client that shows its table of slots, and counts redirections."""
+        """Return an asyncio client that exposes its slot map and counts redirects."""
         options = {"password": self._password, **_TIMEOUTS, **options}
         names = {(each.host, each.port): each.name for each in self.nodes.values()}
 
@@ -379,7 +375,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         return SlotClient(connect, list(names))
 
     async def read_all(self, keys: Sequence[str]) -> list[str | None]:
-        """Return the values of keys, from the nodes that have them now.
+        """Return the values of keys, read from the nodes that currently own them.
 
         Raises:
             redis.RedisError: A slot is not served.
@@ -391,9 +387,9 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             await client.aclose()
 
     def reigns(self, slot: int) -> list[Reign]:
-        """Which node was the master of a slot when, as the logs report.
+        """Return the successive masters of a slot, reconstructed from the logs.
 
-        When a slot moves to another master, a new reign begins there.
+        Only the shard that owns the slot now is covered, not those that it migrated from.
         """
         logs = {name: self.log_lines(name) for name in self.nodes}
         names = {f"{each.host}:{each.port}": each.name for each in self.nodes.values()}
@@ -402,7 +398,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
     # -- what can be seen ------------------------------------------------------------------------
 
     def told(self) -> list[Event]:
-        """The events of the cluster in the logs of the nodes."""
+        """Return the failure detection and failover events from the nodes' logs."""
         names = {node_id: name for name, node_id in self._ids.items()}
         found = []
         for name in self.nodes:
@@ -413,13 +409,13 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         return found
 
     def snapshot(self) -> ClusterSnapshot:
-        """What all nodes report about themselves and about each other now."""
+        """Return the current state of every node and its view of the cluster."""
         with self.looking("look"):
             members = tuple(self._member(handle) for handle in self.nodes.values())
             return ClusterSnapshot(self.now, members, self.cuts, self.delays)
 
     def ask(self) -> ClusterSnapshot:
-        """What all nodes report about each other now, and nothing else."""
+        """Return every node's current view of the cluster (CLUSTER NODES), without INFO."""
         with self.looking("ask"):
             members = tuple(
                 Member(self._known(handle), None, self._sights(handle.name))
@@ -428,22 +424,22 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             return ClusterSnapshot(self.now, members)
 
     def id_of(self, node: Named) -> str:
-        """The ID of a node, 40 hexadecimal digits."""
+        """Return a node's cluster ID, 40 hexadecimal digits."""
         name = self.find(node).name
         if name not in self._ids:
             self._ids[name] = self.tell(name, "MYID")
         return self._ids[name]
 
     def tell(self, node: Named, *words: Any) -> Any:
-        """Send a CLUSTER command to a node, such as `lab.tell("redis-1", "MYID")`.
+        """Send a CLUSTER subcommand to a node: `lab.cluster_command("redis-1", "MYID")`.
 
-        A scenario does not record it. For a change that a fork should have too, use `cli`.
+        The call is not recorded in the scenario. Use `cli` for a change that a fork should include.
 
         Returns:
             The reply, as redis-py returns it.
 
         Raises:
-            redis.RedisError: The node refuses, or does not answer.
+            redis.RedisError: The node returns an error or does not respond.
         """
         client: Any = self._observer(self.find(node).name)
         return client.execute_command("CLUSTER", *words)
@@ -451,7 +447,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
     def wait_until(
         self, condition: Callable[[Any], bool], timeout: float, *, every: float = _LOOK_SECONDS
     ) -> Any:
-        """Let time pass until a condition holds; see `Lab.wait_until`."""
+        """Run the lab until a condition holds; see `Lab.wait_until`."""
         return super().wait_until(condition, timeout, every=every)
 
     # -- inside ----------------------------------------------------------------------------------
@@ -462,14 +458,14 @@ class ClusterLab(FailoverLab[ClusterWriter]):
     def _observer(self, name: str) -> redis.Redis:
         is_new = name not in self._observers
         client = super()._observer(name)
-        if is_new:  # redis-py would take the answers apart
+        if is_new:  # keep redis-py from parsing the replies
             callbacks: Any = client.response_callbacks
             for words in [key for key in callbacks if key.startswith("CLUSTER")]:
                 del callbacks[words]
         return client
 
     def _mover(self, name: str, timeout: float) -> redis.Redis:
-        """A client that waits for MIGRATE longer than others wait for an answer."""
+        """Return a cached client whose socket timeout is long enough for MIGRATE."""
         client = self._movers.get((name, timeout))
         if client is None:
             client = self._movers[name, timeout] = self._world.client(
@@ -480,11 +476,11 @@ class ClusterLab(FailoverLab[ClusterWriter]):
     def _add(self, *, real: bool | None) -> NodeHandle:
         name = f"redis-{len(self.nodes) + 1}"
         handle = self._start(NodeSpec(name, self._directives, real=real))
-        self.id_of(handle)  # logs call it so
+        self.id_of(handle)  # cache the ID, which the logs use instead of the name
         return handle
 
     def _found(self, masters: int) -> None:
-        """Put the cluster together with the commands that `redis-cli --cluster create` gives."""
+        """Form the cluster with the commands that `redis-cli --cluster create` sends."""
         names = list(self.nodes)
         for epoch, name in enumerate(names, 1):
             self.tell(name, "SET-CONFIG-EPOCH", epoch)
@@ -512,12 +508,12 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         return handle
 
     def _until_each(self, holds: Callable[[str], bool], what: str) -> None:
-        """Wait until something holds for every node that runs.
+        """Wait until a predicate holds for every running node.
 
-        One node is asked at a time, and not again: a look at all of them costs much more.
+        Nodes are checked one at a time and not rechecked, which is much cheaper than snapshots.
 
         Raises:
-            TimeoutError: it does not within 60 seconds.
+            TimeoutError: The predicate does not hold within 60 seconds.
         """
         ends = self.now + _READY_SECONDS
         for name in self.nodes:
@@ -527,7 +523,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
                 self.run_for(_LOOK_SECONDS)
 
     def _until_known(self) -> None:
-        """Wait until all that run know each other."""
+        """Wait until all running nodes know each other."""
         running = [name for name in self.nodes if self._world.state(name) == "running"]
         ids = {self.id_of(name) for name in running}
 
@@ -537,7 +533,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         self._until_each(knows_all, "does not know all others")
 
     def _until_it_serves(self, name: str) -> None:
-        """Wait until a new master takes keys, some seconds; if the others do not, it will not."""
+        """Wait until a new master reports `cluster_state:ok`, or another node reports `fail`."""
 
         def serves(now: ClusterSnapshot) -> bool:
             told = {each.node.name: each.ok for each in now.members}
@@ -558,24 +554,24 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         self.wait_until(lambda now: now.settled, _READY_SECONDS)
 
     def _sights(self, name: str) -> dict[str, Sight]:
-        """All nodes as one of them sees them; empty if it does not answer."""
+        """Return a node's parsed CLUSTER NODES, or an empty dict if it does not respond."""
         if self._world.state(name) != "running":
             return {}
         names = {f"{each.host}:{each.port}": each.name for each in self.nodes.values()}
-        names[f":{self.nodes[name].port}"] = name  # it may not have been told its own address yet
+        names[f":{self.nodes[name].port}"] = name  # it may not have learned its own IP address yet
         client: Any = self._observer(name)
         for _ in range(2):
             try:
                 return read_sights(client.execute_command("CLUSTER", "NODES"), names)
             except redis.ConnectionError:
-                # It may have been the connection to an earlier run of it.
+                # The connection may predate a restart of the node.
                 client.connection_pool.disconnect()
             except redis.RedisError:
                 break
         return {}
 
     def _known(self, handle: NodeHandle) -> NodeSnapshot:
-        """What the lab knows of a node without asking it."""
+        """Return a snapshot from the lab's own records, without querying the node."""
         state = self._world.state(handle.name)
         return NodeSnapshot(handle.name, handle.host, handle.port, state == "running", state)
 
@@ -587,7 +583,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         return Member(node, self._is_ok(handle.name), sights)
 
     def _is_ok(self, name: str) -> bool | None:
-        """Whether a node takes the cluster to be up; None if it does not answer."""
+        """Return whether a node reports `cluster_state:ok`, or None if it does not respond."""
         try:
             return "cluster_state:ok" in str(self.tell(name, "INFO"))
         except redis.RedisError:

@@ -1,7 +1,7 @@
-"""What the nodes of a simulated cluster say to each other, counted on their network.
+"""Measure cluster bus traffic and failure detection time in a simulated cluster.
 
-The model in `busmodel.py` answers the same questions for a thousand nodes. Here a dozen nodes of
-the book's own server run, so the model's figures can be held against theirs.
+The model in `busmodel.py` estimates the same figures for a thousand nodes. This module runs about a
+dozen full redislab nodes, so that the model can be validated against them.
 """
 
 from __future__ import annotations
@@ -16,20 +16,20 @@ from redislab.wire.bus import BusReader, Kind
 from redislab.worlds.base import WorldError
 from redislab.worlds.sim.journal import Message
 
-_KIND_AT = 12  # of a message, two bytes
+_KIND_AT = 12  # of the two-byte type field in a bus message
 _LOOK_SECONDS = 0.1
 _TIMEOUTS_MAX = 6
 
 
 def traffic(lab: ClusterLab, seconds: float) -> Traffic:
-    """Let time pass, and count the pings and pongs of all nodes.
+    """Run the lab for a while, and count the pings and pongs of all nodes.
 
     Args:
-        lab: a cluster in "sim".
-        seconds: how long to count. Pings come in waves, twice in a `cluster-node-timeout`.
+        lab: A cluster in "sim".
+        seconds: How long to count. Pings come in waves, twice per `cluster-node-timeout`.
 
     Raises:
-        WorldError: The world is not "sim", where every message can be seen.
+        WorldError: The world is not "sim", the only one that records every message.
     """
     if lab.world != "sim":
         raise WorldError(f"only 'sim' shows every message, and this is {lab.world!r}")
@@ -51,10 +51,10 @@ def traffic(lab: ClusterLab, seconds: float) -> Traffic:
 
 
 def seconds_to_fail(lab: ClusterLab, node: Named) -> float:
-    """Cut a node off, and return the seconds until a majority agrees that it has failed.
+    """Isolate a node, and return the seconds until a majority agrees that it has failed.
 
     Raises:
-        TimeoutError: They did not agree within six `cluster-node-timeout`.
+        TimeoutError: There was no agreement within six times `cluster-node-timeout`.
     """
     name = lab.find(node).name
     began, ends = lab.now, lab.now + _TIMEOUTS_MAX * lab.node_timeout

@@ -1,11 +1,11 @@
-"""The lines in the log of a cluster's node that tell of a failover, ours and real ones alike."""
+"""Parse failover events from the log lines of cluster nodes, both redislab and real ones."""
 
 from __future__ import annotations
 
 import re
 from functools import lru_cache
 
-# What a node's log tells of the cluster: the event's name, and the line.
+# The name of each event, and the pattern of its log line.
 _TOLD = (
     ("failed", re.compile(r"Marking node (?P<id>\w{40}) as failing")),
     ("back", re.compile(r"Clear FAIL state for node (?P<id>\w{40})")),
@@ -18,9 +18,9 @@ _TOLD = (
 )
 
 
-@lru_cache(maxsize=4096)  # every look at a lab goes through all of its logs
+@lru_cache(maxsize=4096)  # every read of a lab's events parses all of its logs
 def event_in(text: str) -> tuple[str, str, str] | None:
-    """The kind of event in a line, the ID of the node that it is about or "", and its words."""
+    """Return (event kind, subject node ID or "", matched text) for a log line, or None."""
     for kind, pattern in _TOLD:
         if (told := pattern.search(text)) is not None:
             return kind, told.groupdict().get("id", ""), told[0]

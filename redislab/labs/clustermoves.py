@@ -1,12 +1,12 @@
-"""The same slots, moved in two ways under the same load, and what a client notices.
+"""Experiment: compare key-by-key and atomic slot migration under the same write load.
 
-Redis Cluster moves a slot key by key, and sends clients on meanwhile. Since version 9, Valkey can
-move slots as a whole (`CLUSTER MIGRATESLOTS`): it copies them in the background, as a replica gets
-its data, and hands them over in one moment. Both are measured on real servers, with one large key
-among many small ones.
+Redis Cluster migrates a slot key by key and redirects clients meanwhile. Since version 9, Valkey
+can migrate slots atomically (`CLUSTER MIGRATESLOTS`): it copies them in the background, like a
+replica's sync, and then switches ownership at once. Both methods are measured on real servers, with
+one large key among many small ones.
 
-Only Valkey can do both. Where it is missing, a lesson shows figures that were measured before. This
-program measures and writes them:
+Only Valkey supports both. Where it is not installed, the lesson shows saved results. This command
+measures and saves them:
 
 ```console
 $ python -m redislab.labs.clustermoves notebooks/04-cluster/two-ways-to-move.json
@@ -45,15 +45,15 @@ _CALM_SECONDS = 1.0
 
 @dataclass(frozen=True, slots=True)
 class SlotMove:
-    """Slots on their way from one master to another, and a client that writes all the time.
+    """The duration of one slot migration and its effect on a continuously writing client.
 
     Attributes:
-        way: "slot by slot" or "as a whole".
-        seconds: from the first command to the last slot.
-        writes: how many the client tried meanwhile.
-        errors: how many of them failed.
-        redirections: how often the client was sent to another node.
-        longest_wait: of a write, in seconds.
+        way: The migration method: "slot by slot" or "as a whole".
+        seconds: The time from the first command until the last slot has moved.
+        writes: The number of writes that the client attempted meanwhile.
+        errors: The number of writes that failed.
+        redirections: The number of MOVED and ASK redirects.
+        longest_wait: The highest write latency, in seconds.
     """
 
     way: str
@@ -66,18 +66,18 @@ class SlotMove:
 
 @dataclass(frozen=True, slots=True)
 class TwoWays:
-    """Both ways side by side, and how they were measured.
+    """The results of both migration methods, and the conditions of the measurement.
 
     Attributes:
-        server: the program, such as "Valkey 9.1.2".
-        date: of the measurement, such as "2026-12-31".
-        machine: that ran servers and clients, such as "2 processors".
-        slots: how many moved.
-        keys: how many small keys the cluster had.
-        members: of the large key, a sorted set.
-        rate: writes a second.
-        rounds: how often each way was measured; the figures are medians.
-        moves: one for each way.
+        server: The server version, such as "Valkey 9.1.2".
+        date: The date of the measurement, such as "2026-12-31".
+        machine: The machine that ran the servers and clients, such as "2 processors".
+        slots: The number of migrated slots.
+        keys: The number of small keys in the cluster.
+        members: The number of members of the large key, a sorted set.
+        rate: Writes per second.
+        rounds: The number of runs per method; the figures are medians.
+        moves: One result per method.
     """
 
     server: str
@@ -92,7 +92,7 @@ class TwoWays:
 
     @property
     def method(self) -> str:
-        """How the figures came about, in two sentences."""
+        """A short description of the measurement setup."""
         times = "once" if self.rounds == 1 else f"{self.rounds} times each, medians"
         return (
             f"Measured with {self.server} on {self.date}, {times}, on one machine"
@@ -102,16 +102,16 @@ class TwoWays:
         )
 
     def to_json(self) -> str:
-        """As JSON, for `read`."""
+        """Serialize the results as JSON for `read`."""
         return json.dumps(asdict(self), indent=1) + "\n"
 
     @classmethod
     def read(cls, path: str | Path) -> Self:
-        """What was measured before.
+        """Load saved results from a JSON file.
 
         Raises:
-            OSError: there is no such file.
-            ValueError: it holds something else.
+            OSError: The file cannot be read.
+            ValueError: The file does not contain such results.
         """
         told: Any = json.loads(Path(path).read_text(encoding="utf-8"))
         try:
@@ -122,7 +122,7 @@ class TwoWays:
 
 
 def moves_whole(server: Server | None) -> bool:
-    """Whether a server can move slots as a whole: Valkey since version 9."""
+    """Return whether a server supports atomic slot migration (Valkey 9 or later)."""
     return server is not None and server.name == "Valkey" and server.release >= (9,)
 
 
@@ -134,20 +134,20 @@ def measure(
     rounds: int = 1,
     seed: int = 0,
 ) -> TwoWays:
-    """Move the same slots in both ways, each time in a new cluster of real servers.
+    """Migrate the same slots with both methods, each time in a new cluster of real servers.
 
     Args:
-        slots: how many, from slot 0 on; up to a third of all.
-        keys: small ones, in all slots.
-        members: of the large key.
-        rounds: how often to do it.
-        seed: of the labs.
+        slots: The number of slots, starting at slot 0; at most a third of all slots.
+        keys: The number of small keys, spread over all slots.
+        members: The number of members of the large key.
+        rounds: The number of runs per method.
+        seed: The seed of the labs.
 
     Raises:
-        ProgramMissingError: there is no real server.
-        WorldError: it cannot move slots as a whole.
+        ProgramMissingError: No real server is installed.
+        WorldError: The server does not support atomic slot migration.
     """
-    server, machine = real_server(), _machine()  # before this makes it busy
+    server, machine = real_server(), _machine()  # before the experiment adds load
     if not moves_whole(server):
         raise WorldError(
             f"{server} cannot move slots as a whole; Valkey can since version 9, which"
@@ -174,14 +174,14 @@ def measure(
 
 
 def _machine() -> str:
-    """What this machine has, and whether others use it."""
+    """Describe the processor count and whether the machine is busy."""
     processors = os.cpu_count() or 1
     load = os.getloadavg()[0] if hasattr(os, "getloadavg") else 0.0
     return f"{processors} processors" + (", busy with other work" if load > processors else "")
 
 
 def _fill(lab: ClusterLab, slots: int, keys: int, members: int) -> None:
-    """Small keys everywhere, and a large one in a slot that will move."""
+    """Write small keys to all slots, and one large key to a slot that will migrate."""
     nodes = {node.name: lab.client(node) for node in lab.masters}
     owners = {name: nodes[name].pipeline(transaction=False) for name in nodes}
     now = lab.ask()
@@ -201,7 +201,7 @@ def _fill(lab: ClusterLab, slots: int, keys: int, members: int) -> None:
 def _moved(
     lab: ClusterLab, way: str, move: Callable[[ClusterLab, int], None], slots: int
 ) -> SlotMove:
-    # It waits as long as it takes: what is counted as an error is the cluster's fault, then.
+    # With a long client timeout, any error is the cluster's fault.
     writer = lab.writer(rate=WRITES_PER_SECOND, socket_timeout=_PATIENCE_SECONDS)
     lab.run_for(_CALM_SECONDS)
     first, told, began = len(writer.writes), writer.told, lab.now
@@ -236,15 +236,15 @@ def _as_a_whole(lab: ClusterLab, slots: int) -> None:
 
 
 def _state(lab: ClusterLab) -> str:
-    """How far the last move is, as the node says that gives the slots."""
+    """Return the state of the latest migration, as the source node reports it."""
     told = lab.tell("redis-1", "GETSLOTMIGRATIONS")[0]
-    if not isinstance(told, dict):  # as RESP2 has it
+    if not isinstance(told, dict):  # RESP2 returns a flat list
         told = dict(zip(told[::2], told[1::2], strict=True))
     return str(told["state"])
 
 
 def _middle(moves: list[SlotMove]) -> SlotMove:
-    """The medians of several rounds."""
+    """Combine several rounds into one result with the median of each figure."""
     return SlotMove(
         moves[0].way,
         median(each.seconds for each in moves),

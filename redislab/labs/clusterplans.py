@@ -1,7 +1,7 @@
-"""Which slots move, and between whom: the plans of `reshard` and `rebalance`, without a cluster.
+"""Plan the slot migrations of `reshard` and `rebalance`, as pure functions.
 
-They follow `redis-cli --cluster` (`src/redis-cli.c` of Redis 7.0). The checks at the end refuse a
-change that cannot work before any of it is done, and say what would work.
+The plans follow `redis-cli --cluster` (`src/redis-cli.c` of Redis 7.0). The checks at the end
+reject an impossible change before it starts, and suggest an alternative.
 """
 
 from __future__ import annotations
@@ -17,23 +17,23 @@ from redislab.labs.scenarios.reading import number
 from redislab.wire.bus import SLOTS
 
 THRESHOLD_PERCENT = 2.0
-"""A cluster counts as balanced while no master is further from its share than this."""
+"""A cluster is balanced if every master is within this percentage of its share."""
 
 
 def rebalance_plan(
     counts: Mapping[str, int], weights: Mapping[str, float], threshold: float
 ) -> list[tuple[str, str, int]]:
-    """The moves after which each master has its share: source, target, and how many slots.
+    """Return the migrations that give each master its share, as (source, target, slot count).
 
-    Who has most to spare gives to who lacks most.
+    The master with the largest surplus gives to the one with the largest deficit.
 
     Args:
-        counts: how many slots each master has that takes part.
-        weights: of some of them; the others have 1.
-        threshold: in percent; see `THRESHOLD_PERCENT`.
+        counts: The slot count of each participating master.
+        weights: Weights by master; the default is 1.
+        threshold: The tolerance in percent; see `THRESHOLD_PERCENT`.
 
     Raises:
-        ValueError: a number makes no sense, or not every slot has one master that answers.
+        ValueError: A number is invalid, or not every slot has exactly one responding master.
     """
     number(threshold, "threshold")
     for name, given in weights.items():
@@ -54,7 +54,7 @@ def rebalance_plan(
     due = {name: int(SLOTS * weight[name] / total) for name in counts}
     if all(100 * abs(count - due[name]) <= threshold * count for name, count in counts.items()):
         return []
-    # What rounding has left over goes to those who get slots anyway.
+    # Slots left over by rounding go to masters that receive slots anyway.
     weighted = [name for name in counts if weight[name]]
     takers = [name for name in weighted if counts[name] <= due[name]] or weighted
     for name in islice(cycle(takers), SLOTS - sum(due.values())):
@@ -74,16 +74,16 @@ def rebalance_plan(
 def reshard_plan(
     slots: int | list[int], target: str, source: str | None, owned: Mapping[str, int]
 ) -> list[tuple[int, str]]:
-    """Which slots move, and from which node.
+    """Return the slots to migrate, as (slot, current owner).
 
     Args:
-        slots: their numbers, or how many.
-        target: the node that gets them.
-        source: the one that gives them; None is all others, each by its share.
-        owned: the slots of each node, as sets of bits.
+        slots: The slot numbers, or a count.
+        target: The node that receives them.
+        source: The node to take them from. None takes from all others, proportionally.
+        owned: The slots of each node, as a bitmask.
 
     Raises:
-        ValueError: they do not have these, or not so many.
+        ValueError: The sources do not own these slots, or have too few.
     """
     if source == target:
         raise ValueError(f"{target} is both source and target: name another source, or none")
@@ -115,14 +115,14 @@ def reshard_plan(
 
 
 def check_agreed(now: ClusterSnapshot, plan: list[tuple[int, str]], target: str) -> None:
-    """Refuse a plan that would leave keys behind, as `redis-cli` does.
+    """Reject a plan that would strand keys, as `redis-cli` does.
 
-    A master that was replaced and has not heard of it would hand over old keys. The true owner
+    A master that does not know yet that it was replaced would migrate stale keys. The real owner
     would then delete its own.
 
     Raises:
-        ValueError: a master names another owner for one of the slots, or a part of a slot may be at
-            a third node.
+        ValueError: A master reports another owner for one of the slots, or some keys of a slot may
+            be on a third node.
     """
     sources = dict(plan)
     for slot, _, to in now.moving():
@@ -142,14 +142,14 @@ def check_agreed(now: ClusterSnapshot, plan: list[tuple[int, str]], target: str)
 
 
 def slot_number(told: object) -> int:
-    """The number of a slot, checked; raises ValueError for what is none."""
+    """Return a slot number as an int; raise ValueError if it is invalid."""
     if isinstance(told, bool) or not isinstance(told, Integral) or not 0 <= int(told) < SLOTS:
         raise ValueError(f"a slot is a whole number from 0 to {SLOTS - 1}, not {told!r}")
     return int(told)
 
 
 def slots_wanted(told: object) -> int | list[int]:
-    """How many slots, or which; raises TypeError or ValueError for anything else."""
+    """Return a slot count or a list of slot numbers; raise TypeError or ValueError otherwise."""
     if isinstance(told, Integral):
         return int(told)
     if isinstance(told, str | bytes) or not isinstance(told, Iterable):
@@ -160,7 +160,7 @@ def slots_wanted(told: object) -> int | list[int]:
 
 
 def check_master(now: ClusterSnapshot, name: str, deed: str) -> None:
-    """Raises ValueError unless a node is a master that answers; `deed` is what it should do."""
+    """Raise ValueError unless a node is a responding master; `action` goes into the message."""
     own = _own_sight(now, name)
     if own is None:
         error = ValueError(
@@ -176,7 +176,7 @@ def check_master(now: ClusterSnapshot, name: str, deed: str) -> None:
 
 
 def check_removable(now: ClusterSnapshot, name: str) -> None:
-    """Raises ValueError if a node serves slots, or is no part of the cluster."""
+    """Raise ValueError if a node serves slots or is not part of the cluster."""
     if name in now.claims():
         raise ValueError(f"{name} serves slots: move them away first, with reshard")
     seen = _seen_by_others(now, name)
@@ -190,10 +190,11 @@ def check_removable(now: ClusterSnapshot, name: str) -> None:
 
 
 def friend_for_newcomer(now: ClusterSnapshot) -> str:
-    """The master to which a new node is introduced.
+    """Return the master that a new node should MEET.
 
     Raises:
-        ValueError: there is none, or a node runs that the newcomer would never get to know.
+        ValueError: There is none, or a running node is outside the cluster, so the new node would
+            never discover it.
     """
     friend = next(iter(now.claims()), None)
     if friend is None:
@@ -211,7 +212,7 @@ def friend_for_newcomer(now: ClusterSnapshot) -> str:
 
 
 def failover_advice(name: str, state: str, reply: str) -> str:
-    """Why CLUSTER FAILOVER failed at a node, and what would work; "" if there is no advice."""
+    """Explain why CLUSTER FAILOVER failed and what to do instead, or return an empty string."""
     if state != "running":
         return f"{name} does not run: bring it back with restart or resume"
     if "to a replica" in reply:
@@ -229,7 +230,7 @@ def _seen_by_others(now: ClusterSnapshot, name: str) -> list[Sight]:
 
 
 def _why_not(slot: int, target: str, source: str | None, owned: Mapping[str, int]) -> str:
-    """Why a slot cannot move, in words."""
+    """Return an error message that explains why a slot cannot be migrated."""
     owner = next((name for name, some in owned.items() if some >> slot & 1), None)
     if owner is None:
         return f"no node that answers serves slot {slot}: wait for a failover, or bring it back"

@@ -1,4 +1,4 @@
-"""What a lab with a cluster knows at one moment: each node, and what it says of all others."""
+"""Snapshots of a `ClusterLab`, and a parser for CLUSTER NODES."""
 
 from __future__ import annotations
 
@@ -11,22 +11,22 @@ from redislab.labs.snapshot import NodeSnapshot
 
 Range = tuple[int, int]
 Share = tuple[int, int, str]
-"""The first and the last slot in a row that a node serves, and its name."""
+"""A contiguous slot range and its owner: (first slot, last slot, node name)."""
 
 
 @dataclass(frozen=True, slots=True)
 class Sight:
-    """A node as another one sees it, or as it sees itself: a line of CLUSTER NODES.
+    """One line of CLUSTER NODES: a node as another node, or the node itself, sees it.
 
     Attributes:
-        id: its 40 hexadecimal digits.
-        name: in the lab; its address for a stranger.
+        id: The node ID, 40 hexadecimal digits.
+        name: The node's name in the lab, or its address if it is not part of the lab.
         flags: "master", "slave", "fail?", "fail", ...
-        master: the name of its master; empty for a master.
-        epoch: of its slots.
-        linked: whether there is a connection to it.
-        slots: that it serves, as ranges.
-        migrating, importing: slots on their way, and the node at the other end.
+        master: The name of its master; empty for a master.
+        epoch: Its config epoch.
+        linked: Whether the bus link to it is connected.
+        slots: The slot ranges that it serves.
+        migrating, importing: The slots in migration, each with the node at the other end.
     """
 
     id: str
@@ -41,33 +41,33 @@ class Sight:
 
     @property
     def suspected(self) -> bool:
-        """Whether it does not answer whoever says so (PFAIL)."""
+        """Whether the observing node considers this node unreachable (PFAIL)."""
         return "fail?" in self.flags
 
     @property
     def failed(self) -> bool:
-        """Whether most masters agree on that (FAIL)."""
+        """Whether a majority of the masters considers this node unreachable (FAIL)."""
         return "fail" in self.flags
 
     @property
     def bits(self) -> int:
-        """Its slots as a set of bits."""
+        """The node's slots as a bitmask."""
         return sum((1 << last + 1) - (1 << first) for first, last in self.slots)
 
     @property
     def count(self) -> int:
-        """How many slots it serves."""
+        """The number of slots that the node serves."""
         return sum(last - first + 1 for first, last in self.slots)
 
 
 @dataclass(frozen=True, slots=True)
 class Member:
-    """A node of the cluster.
+    """A cluster node's own state and its view of the cluster.
 
     Attributes:
-        node: what it says of itself.
-        ok: whether it takes the cluster to be up; None if it does not answer.
-        sights: all nodes as it sees them, by name, itself among them.
+        node: The node's own state.
+        ok: Whether it reports `cluster_state:ok`; None if it does not respond.
+        sights: Its view of every node, including itself, by name.
     """
 
     node: NodeSnapshot
@@ -76,19 +76,19 @@ class Member:
 
     @property
     def self_sight(self) -> Sight | None:
-        """Itself as it sees itself; None if it does not answer."""
+        """The node's own line of CLUSTER NODES, or None if it does not respond."""
         return self.sights.get(self.node.name)
 
 
 @dataclass(frozen=True, slots=True)
 class ClusterSnapshot:
-    """A lab with a cluster at one moment.
+    """The state of a `ClusterLab` at a point in time.
 
     Attributes:
-        time: seconds since the lab began.
-        members: every node, in the order in which they were started.
-        cuts: (from, to) of every cut that the lab has made and not healed.
-        delays: (a, b, seconds one way) likewise.
+        time: The lab time, in seconds.
+        members: All nodes, in start order.
+        cuts: The active cuts, as (from, to).
+        delays: The active delays, as (a, b, one-way seconds).
     """
 
     time: float
@@ -98,13 +98,13 @@ class ClusterSnapshot:
 
     @property
     def ok(self) -> bool:
-        """Whether every node that answers takes the cluster to be up, and one does."""
+        """Whether at least one node responds, and all that do report `cluster_state:ok`."""
         told = [each.ok for each in self.members if each.ok is not None]
         return bool(told) and all(told)
 
     @property
     def acquainted(self) -> bool:
-        """Whether all nodes that run answer, and each knows all the others."""
+        """Whether all running nodes respond and know each other."""
         up = [each for each in self.members if each.node.up]
         ids = {each.self_sight.id for each in up if each.self_sight is not None}
         known = [{sight.id for sight in each.sights.values()} for each in up]
@@ -112,7 +112,7 @@ class ClusterSnapshot:
 
     @property
     def settled(self) -> bool:
-        """Whether all that answer agree on who serves what, and every replica has its data."""
+        """Whether the cluster is up, all views agree, and all replication links are up."""
         views = {
             tuple(sorted((name, sight.slots, sight.master) for name, sight in each.sights.items()))
             for each in self.members
@@ -126,7 +126,7 @@ class ClusterSnapshot:
         return self.ok and len(views) == 1 and linked
 
     def owner(self, slot: int) -> str:
-        """Who serves a slot, by the greatest epoch that anybody claims it with; "" for nobody."""
+        """Return the master that claims a slot with the highest epoch, or "" if none does."""
         claims = [
             (sight.epoch, each.node.name)
             for each in self.members
@@ -137,20 +137,20 @@ class ClusterSnapshot:
         return max(claims, default=(0, ""))[1]
 
     def shares(self) -> tuple[Share, ...]:
-        """Who serves which slots, in their order; slots that nobody serves are left out."""
+        """Return the slot ranges with their owners, in slot order, omitting unserved slots."""
         claims = [
             (sight.epoch, each.node.name, sight.slots)
             for each in self.members
             if (sight := each.self_sight) is not None and "master" in sight.flags
         ]
         owners: dict[int, str] = {}
-        for _, name, slots in sorted(claims):  # the greatest epoch last, for it is believed
+        for _, name, slots in sorted(claims):  # the highest epoch comes last and wins
             for first, last in slots:
                 owners |= dict.fromkeys(range(first, last + 1), name)
         return in_shares(owners)
 
     def claims(self) -> dict[str, int]:
-        """The slots of each node that says it serves some, as sets of bits."""
+        """Return the slots that each master claims for itself, as bitmasks by name."""
         return {
             each.node.name: own.bits
             for each in self.members
@@ -158,7 +158,7 @@ class ClusterSnapshot:
         }
 
     def moving(self) -> tuple[tuple[int, str, str], ...]:
-        """The slots on their way, as either end says: the slot, its source and its target."""
+        """Return the migrations that either end reports, as (slot, source, target)."""
         found = set()
         for each in self.members:
             if (own := each.self_sight) is not None:
@@ -167,12 +167,12 @@ class ClusterSnapshot:
         return tuple(sorted(found))
 
     def to_dict(self) -> dict[str, Any]:
-        """As plain data that turns into JSON."""
+        """Return the snapshot as JSON-serializable data."""
         return asdict(self)
 
 
 def in_shares(owners: Mapping[int, str]) -> tuple[Share, ...]:
-    """A table of slots as shares, in the order of the slots."""
+    """Compress a slot map into contiguous ranges, in slot order."""
     found: list[Share] = []
     for slot in sorted(owners):
         name = owners[slot]
@@ -184,11 +184,11 @@ def in_shares(owners: Mapping[int, str]) -> tuple[Share, ...]:
 
 
 def read_sights(text: str, names: Mapping[str, str]) -> dict[str, Sight]:
-    """CLUSTER NODES, by the names of the lab.
+    """Parse a CLUSTER NODES reply into views by node name.
 
     Args:
-        text: what a node answers.
-        names: the lab's nodes by their addresses, "127.0.0.1:7001".
+        text: The reply.
+        names: The lab's node names by address, such as "127.0.0.1:7001".
     """
     rows = [line.split() for line in text.splitlines()]
     rows = [row for row in rows if len(row) >= 8 and is_name(row[0])]

@@ -1,7 +1,7 @@
-"""A client that writes numbered keys to a cluster, and knows what became of each write.
+"""A client that writes numbered keys to a cluster and records the outcome of each write.
 
-The keys are spread over all slots. The client keeps a table of slots, as every client of a cluster
-does, and counts how often it was sent elsewhere (`slotclient.py`).
+The keys are spread over all slots. Like every cluster client, it keeps a slot map. It also counts
+its redirects (`slotclient.py`).
 """
 
 from __future__ import annotations
@@ -27,15 +27,15 @@ _FOLLOWS = re.compile(r"Connecting to MASTER (\S+)")
 def reigns_over(
     owner: str, logs: Mapping[str, Sequence[LogLine]], names: Mapping[str, str]
 ) -> list[Reign]:
-    """Who was the master of a shard when.
+    """Return the successive masters of a shard, oldest first.
 
-    Whoever was elected had followed the master whose place it took; so the way back from the
-    present owner is in the logs.
+    An elected node was a replica of the master that it replaced, so the logs lead from the current
+    master back through its predecessors.
 
     Args:
-        owner: of the shard now; empty if nobody serves it.
-        logs: the lines of each node's log.
-        names: of the nodes by their addresses.
+        owner: The shard's current master; empty if it has none.
+        logs: The log lines of each node.
+        names: The node names by address.
     """
     found: list[Reign] = []
     until, then = float("inf"), ""
@@ -52,14 +52,14 @@ def reigns_over(
 
 
 class ClusterWriter(NumberedWriter):
-    """A client that writes through a table of slots until it is stopped.
+    """A cluster client that writes numbered keys until it is stopped.
 
     Args:
-        lab: whose nodes it writes to.
-        name: of the writer: its keys begin with it.
-        rate: writes a second; after a silence it does not make up for what it could not write.
-        at: the host that it lives on.
-        options: of its connections.
+        lab: The lab to write to.
+        name: The writer's name, used as the key prefix.
+        rate: Writes per second. The writer does not catch up after an outage.
+        at: The host that the client runs on.
+        options: Arguments for its redis-py connections.
     """
 
     def __init__(
@@ -69,21 +69,21 @@ class ClusterWriter(NumberedWriter):
 
     @property
     def told(self) -> Told:
-        """How often it was sent elsewhere, or could not be served."""
+        """The counts of redirects, TRYAGAIN errors and slot map refreshes so far."""
         client: SlotClient = self._client
         return client.told
 
     @property
     def table(self) -> dict[int, str]:
-        """Who serves which slot, as it believes now."""
+        """The client's current slot map: node names by slot."""
         client: SlotClient = self._client
         return {slot: self._node_at(where) for slot, where in client.table.items()}
 
     def missing(self) -> list[Write]:
-        """The acknowledged writes that the cluster does not have now.
+        """Return the acknowledged writes that the cluster does not have.
 
         Raises:
-            redis.RedisError: a slot is not served.
+            redis.RedisError: A slot is not served.
         """
         wanted = self.acknowledged
         with self._lab.doing("find_lost", self.name):
@@ -92,7 +92,7 @@ class ClusterWriter(NumberedWriter):
         return [write for write, value in pairs if value != str(write.number)]
 
     def lost(self) -> list[Lost]:
-        """The acknowledged writes that are gone, each with the way in which it was lost."""
+        """Return the acknowledged writes that were lost, each with the cause."""
         return [explain(write, self._reigns(write)) for write in self.missing()]
 
     def _reigns(self, write: Write) -> Sequence[Reign]:

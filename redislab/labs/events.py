@@ -1,4 +1,4 @@
-"""A lab's events as a table that a cell shows well."""
+"""`EventTable`: a list of lab events that displays as a table."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from redislab.worlds.base import Event
 
 
 class EventTable(list[Event]):
-    """A list of events; its last expression in a cell is a table."""
+    """A list of events that displays as a text or HTML table."""
 
     def __init__(self, events: Iterable[Event] = ()) -> None:
         super().__init__(events)

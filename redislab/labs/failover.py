@@ -1,6 +1,6 @@
-"""What labs have in common whose nodes replace each other: clients that write, and what logs tell.
+"""The base class of labs with automatic failover: writer clients and log events.
 
-`SentinelLab` and `ClusterLab` are such labs. Each has its own kind of writer.
+`SentinelLab` and `ClusterLab` derive from it, each with its own writer class.
 """
 
 from __future__ import annotations
@@ -18,25 +18,25 @@ WriterT = TypeVar("WriterT", bound=NumberedWriter)
 
 
 class FailoverLab(RecordedLab, Generic[WriterT]):
-    """A lab in which nodes take each other's place while clients write."""
+    """A lab in which replicas replace failed masters while clients write."""
 
     def __init__(self, arguments: Mapping[str, Any], **options: Any) -> None:
-        """Make the lab."""
+        """Initialize the lab with no writers."""
         super().__init__(arguments, **options)
         self._writers: list[WriterT] = []
 
     # -- clients ---------------------------------------------------------------------------------
 
     def writer(self, *, rate: float = 10.0, at: str = CLIENT, **options: Any) -> WriterT:
-        """Start a client that writes numbered keys, and records what became of each write.
+        """Start a client that writes numbered keys and records the outcome of each write.
 
         Args:
             rate: Writes per second.
-            at: The host that the client lives on.
+            at: The host that the client runs on.
             options: Arguments for redis-py.
 
         Raises:
-            ValueError: The rate is not above zero.
+            ValueError: The rate is not positive.
         """
         check_rate(rate, "writes")
         at = host_name(at)
@@ -50,7 +50,7 @@ class FailoverLab(RecordedLab, Generic[WriterT]):
 
     @abstractmethod
     def _new_writer(self, name: str, **options: Any) -> WriterT:
-        """A client that writes from now on."""
+        """Create and start a writer for this kind of lab."""
 
     @property
     def writers(self) -> tuple[WriterT, ...]:
@@ -58,10 +58,10 @@ class FailoverLab(RecordedLab, Generic[WriterT]):
         return tuple(self._writers)
 
     def writer_of(self, name: str) -> WriterT:
-        """A client that `writer` has started, by its name. The first one is "write-1".
+        """Return a writer by its name. The first one is "write-1".
 
         Raises:
-            KeyError: There is no such client.
+            KeyError: There is no such writer.
         """
         for writer in self._writers:
             if writer.name == name:
@@ -72,14 +72,14 @@ class FailoverLab(RecordedLab, Generic[WriterT]):
 
     @property
     def events(self) -> EventTable:
-        """What happened so far, in order: faults, and what the nodes have logged."""
+        """The injected faults and the events from the nodes' logs, in time order."""
         found = [*self.journal.events, *self.told()]
         return EventTable(sorted(found, key=lambda event: event.time))
 
     @abstractmethod
     def told(self) -> list[Event]:
-        """What the nodes' logs tell of who is down, and of who takes whose place."""
+        """Return the failure detection and failover events from the nodes' logs."""
 
     def log_lines(self, node: str) -> list[LogLine]:
-        """The lines of a node's log that have a time."""
+        """Return the timestamped lines of a node's log."""
         return self._record.log_lines(node)

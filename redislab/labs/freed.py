@@ -1,8 +1,8 @@
-"""What the memory of a server does as keys come and go: the figures of INFO, step by step.
+"""Experiment: measure how much memory a server releases when keys are deleted.
 
-`used_memory` follows the data. Resident memory follows the pages that the data lies on: the
-allocator can return a page to the operating system only when nothing on it is in use. So it makes a
-difference whether all keys go or most of them.
+`used_memory` tracks the data, while resident memory tracks the pages that hold it. The allocator
+can return a page to the operating system only when nothing on it is in use, so deleting most keys
+has a very different effect from deleting all of them.
 """
 
 from __future__ import annotations
@@ -22,18 +22,18 @@ for number = 0, ARGV[1] - 1 do
   if number % 10 > 0 then redis.call("DEL", string.format("user:%07d", number)) end
 end
 """
-_CRON_SECONDS = 0.3  # INFO's resident memory is noted ten times a second
+_CRON_SECONDS = 0.3  # the server samples its resident memory ten times per second
 
 
 @dataclass(frozen=True, slots=True)
 class MemoryStep:
-    """The memory of a server after one step.
+    """The memory usage of a server after one step of the experiment.
 
     Attributes:
-        after: what was done.
+        after: A description of the step.
         used_mb: `used_memory`, in millions of bytes.
         resident_mb: `used_memory_rss`, in millions of bytes.
-        ratio: the second divided by the first.
+        ratio: Resident memory divided by used memory.
     """
 
     after: str
@@ -48,14 +48,14 @@ RECORDED = (
     MemoryStep("nine in ten deleted", 3.0, 31.6, 10.7),
     MemoryStep("all deleted", 1.1, 18.0, 16.6),
 )
-"""What Redis 7.0.15 reported on Linux, with values of 100 bytes and jemalloc as its allocator."""
+"""Saved results from Redis 7.0.15 on Linux, with jemalloc and 100-byte values."""
 
 
 def as_keys_go(*, keys: int = 100_000, value_bytes: int = 100) -> tuple[MemoryStep, ...]:
-    """Fill a real server, delete nine keys in ten, then all, and report its memory each time.
+    """Fill a real server, delete 90% of the keys, then all, and return the memory per step.
 
-    The server writes and deletes by itself, in a script. Returns `RECORDED` where no real server
-    is installed.
+    Lua scripts write and delete the keys on the server. Returns `RECORDED` if no real server is
+    installed.
     """
     if server_here() is None:
         return RECORDED

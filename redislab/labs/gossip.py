@@ -1,8 +1,8 @@
-"""What Cluster's bus costs and how fast it is, by the model of it in `busmodel.py`.
+"""Estimate the traffic and latency of Cluster gossip with the model in `busmodel.py`.
 
-How many messages and bytes a cluster sends, how long until everybody has heard of a node that
-joins, how long until a node that falls silent is called FAIL: each is asked of a bus that has
-talked for a while, and depends on nothing but its arguments. Times are in seconds.
+The functions compute the messages and bytes that a cluster sends, the time until all nodes know a
+new node, and the time until an unresponsive node is flagged FAIL. Each starts from a warmed-up bus
+and is deterministic. Times are in seconds.
 """
 
 from __future__ import annotations
@@ -17,7 +17,7 @@ from redislab.labs.busmodel import Bus, add, make_bus, run, silence, step
 from redislab.wire.bus import GOSSIP_BYTES, HEADER_BYTES
 
 DEFAULT_TIMEOUT = 15.0
-"""`cluster-node-timeout` unless told otherwise, in seconds."""
+"""The default `cluster-node-timeout`, in seconds."""
 
 _DETECTION_TIMEOUTS_MAX = 4.0
 _NEWS_SECONDS_MAX = 600.0
@@ -26,17 +26,17 @@ _SETTLED_MAX = 32
 
 @dataclass(frozen=True, slots=True)
 class Traffic:
-    """What the bus carried.
+    """The cluster bus traffic in a measured interval.
 
     Attributes:
-        nodes: how many there were.
-        timeout: their `cluster-node-timeout`, in seconds.
-        seconds: for how long it was counted.
-        pings: how many were sent, by all of them together.
-        pongs: likewise.
-        bytes: of these messages, without what TCP puts around them.
-        believed: how many gossip entries told their receiver of a younger pong than it knew of;
-            only the model can see that.
+        nodes: The number of nodes.
+        timeout: `cluster-node-timeout`, in seconds.
+        seconds: The length of the interval.
+        pings: The number of pings that all nodes sent.
+        pongs: The number of pongs that all nodes sent.
+        bytes: The total size of these messages, without TCP overhead.
+        believed: The number of gossip entries that gave the receiver a newer pong time. Only the
+            model can count this.
     """
 
     nodes: int
@@ -49,30 +49,30 @@ class Traffic:
 
     @property
     def messages_per_node(self) -> float:
-        """How many messages a node sends in a second; it gets as many."""
+        """The messages that a node sends per second. It receives the same number."""
         return (self.pings + self.pongs) / self.nodes / self.seconds
 
     @property
     def bytes_per_node(self) -> float:
-        """How many bytes a node sends in a second."""
+        """The bytes that a node sends per second."""
         return self.bytes / self.nodes / self.seconds
 
     @property
     def bytes_per_second(self) -> float:
-        """How many bytes all of them send in a second."""
+        """The bytes that all nodes together send per second."""
         return self.bytes / self.seconds
 
 
 @dataclass(frozen=True, slots=True)
 class Detection:
-    """How a node that fell silent was found out; times since then.
+    """The failure detection times for a node, in seconds since it stopped responding.
 
     Attributes:
-        nodes: how many there were, the silent one included.
-        timeout: their `cluster-node-timeout`.
-        first_suspected: the first one took it to be PFAIL.
-        last_suspected: the last one did, of those that did before they were told.
-        failed: one of them knew of a majority, made it FAIL, and told everybody.
+        nodes: The number of nodes, including the failed one.
+        timeout: `cluster-node-timeout`.
+        first_suspected: When the first node flagged it PFAIL.
+        last_suspected: When the last node did so before receiving the FAIL broadcast.
+        failed: When a node saw a majority, flagged it FAIL and broadcast that.
     """
 
     nodes: int
@@ -83,12 +83,12 @@ class Detection:
 
 
 def message_bytes(nodes: int) -> int:
-    """The size of a ping or pong in bytes."""
+    """Return the size of a ping or pong in a cluster of this size, in bytes."""
     return HEADER_BYTES + GOSSIP_BYTES * entries(nodes)
 
 
 def links(nodes: int) -> int:
-    """How many TCP connections the bus has: each node dials each other one."""
+    """Return the number of TCP connections on the bus: each node connects to every other one."""
     return nodes * (nodes - 1)
 
 
@@ -100,15 +100,15 @@ def traffic(
     seed: int = 0,
     trusts: bool = True,
 ) -> Traffic:
-    """Let a healthy cluster run, and count.
+    """Run a healthy cluster and return its bus traffic.
 
     Args:
-        nodes: how many, two at least.
-        timeout: their `cluster-node-timeout`.
-        seconds: for how long to count; `timeout` unless told otherwise. Pings come in waves, twice
-            in a `timeout`, so it should be a multiple of half of it.
-        seed: of all chance.
-        trusts: whether a gossip entry counts as a pong, as it does since Redis 4.0.
+        nodes: The number of nodes, at least 2.
+        timeout: `cluster-node-timeout`.
+        seconds: How long to count; the default is `timeout`. Pings come in waves, twice per
+            `timeout`, so use a multiple of half of it.
+        seed: The seed for all random choices.
+        trust_gossip: Whether a gossip entry counts as a pong, as it does since Redis 4.0.
     """
     bus = settled(nodes, timeout, seed=seed, trusts=trusts)
     before = (bus.pings, bus.pongs, bus.believed)
@@ -121,26 +121,26 @@ def traffic(
 
 
 def most_messages(nodes: int, timeout: float = DEFAULT_TIMEOUT) -> float:
-    """How many messages a node sends in a second at most, pings and pongs.
+    """Return the upper bound of the pings and pongs that a node sends, or receives, per second.
 
-    As many as if nobody believed what gossip says, as it was before Redis 4.0: one ping at random,
-    and everybody in each half of `timeout`. It gets as many.
+    The bound applies if gossip entries do not count as pongs, as before Redis 4.0: one random ping
+    per second, plus one ping to every node per half `timeout`.
     """
     return 2 * (1 + (nodes - 1) / (timeout / 2))
 
 
 def detection(nodes: int, timeout: float = DEFAULT_TIMEOUT, *, seed: int = 0) -> Detection:
-    """Let a node fall silent, and see when the others find out.
+    """Silence a node and measure when the others detect the failure.
 
-    It is silent as a machine is that has lost its cable: nobody is told that a connection broke.
+    The node behaves as if its network cable were pulled: its peers see no broken connection.
 
     Args:
-        nodes: how many, three at least.
-        timeout: their `cluster-node-timeout`.
-        seed: of all chance.
+        nodes: The number of nodes, at least 3.
+        timeout: `cluster-node-timeout`.
+        seed: The seed for all random choices.
 
     Raises:
-        TimeoutError: no majority agreed in four times `timeout`.
+        TimeoutError: No majority agreed within four times `timeout`.
     """
     bus = _at_some_moment(nodes, timeout, seed)
     silence(bus, nodes - 1)
@@ -157,18 +157,18 @@ def detection(nodes: int, timeout: float = DEFAULT_TIMEOUT, *, seed: int = 0) ->
 
 
 def news(nodes: int, timeout: float = DEFAULT_TIMEOUT, *, seed: int = 0) -> list[float]:
-    """When each node hears of one that is new, in seconds since the first one did, ascending.
+    """Add a node, and return the seconds until each other node learns about it, ascending.
 
-    CLUSTER MEET introduces the new one to a single node. Nobody announces it: the others hear of it
-    when a message happens to have an entry about it.
+    CLUSTER MEET introduces the new node to a single node. There is no broadcast: the others learn
+    about it when a message happens to include a gossip entry for it.
 
     Args:
-        nodes: how many there were before it came.
-        timeout: their `cluster-node-timeout`.
-        seed: of all chance.
+        nodes: The number of nodes before the new one joins.
+        timeout: `cluster-node-timeout`.
+        seed: The seed for all random choices.
 
     Raises:
-        TimeoutError: somebody had not heard of it after ten minutes.
+        TimeoutError: Some node had not learned about it after ten minutes.
     """
     bus = _at_some_moment(nodes, timeout, seed)
     began = bus.now
@@ -182,9 +182,9 @@ def news(nodes: int, timeout: float = DEFAULT_TIMEOUT, *, seed: int = 0) -> list
 
 
 def settled(nodes: int, timeout: float, *, seed: int = 0, trusts: bool = True) -> Bus:
-    """A bus that has talked for a whole timeout, so that nothing is left of how it began.
+    """Return a bus that has run for a full timeout, so that its initial state has no effect.
 
-    Arguments are those of `make_bus`.
+    The arguments are those of `make_bus`.
     """
     bus: Bus = pickle.loads(_settled(nodes, timeout, seed, trusts))  # noqa: S301 - our own bytes
     return bus
@@ -192,14 +192,14 @@ def settled(nodes: int, timeout: float, *, seed: int = 0, trusts: bool = True) -
 
 @lru_cache(maxsize=_SETTLED_MAX)
 def _settled(nodes: int, timeout: float, seed: int, trusts: bool) -> bytes:
-    """The same, packed: to be copied so is much quicker than to talk again."""
+    """Return a warmed-up bus as a pickle; unpickling is much faster than running it again."""
     bus = make_bus(nodes, timeout, seed=seed, trusts=trusts)
     run(bus, timeout)
     return pickle.dumps(bus)
 
 
 def _at_some_moment(nodes: int, timeout: float, seed: int) -> Bus:
-    """A bus at no particular moment between two waves of pings."""
+    """Return a warmed-up bus at a random point between two waves of pings."""
     bus = settled(nodes, timeout, seed=seed)
     run(bus, timeout / 2 * Random(f"moment/{seed}").random())
     return bus

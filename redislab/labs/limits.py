@@ -1,7 +1,7 @@
-"""How large a lab may be and how long one call may run it.
+"""Limits on the size of a lab and on the duration of a single call.
 
 A simulation costs real time for every node and every virtual second, so a call beyond these limits
-would run for hours or never return. It is refused before any work is done.
+would run for hours or never return. It is rejected before any work is done.
 """
 
 from __future__ import annotations
@@ -16,27 +16,27 @@ if TYPE_CHECKING:
     from redislab.benchmark.settings import Settings
 
 MAX_RUN_SECONDS = 30 * 24 * 3600.0
-"""The most time that one call lets pass: 30 days."""
+"""The longest lab time that one call may run: 30 days."""
 MAX_NODES = 500
-"""The most nodes in one lab: servers, Sentinels and proxies together."""
+"""The maximum number of nodes in a lab, counting servers, Sentinels and proxies."""
 MAX_CLUSTER_NODES = 120
-"""The most nodes in a cluster, where every node gossips with every other one."""
+"""The maximum number of nodes in a cluster, where every node gossips with every other one."""
 MAX_HELLOS = 150_000
-"""The most for servers x Sentinels x Sentinels: each Sentinel greets each other on each server."""
+"""The limit of servers x Sentinels x Sentinels, the hello messages delivered in each round."""
 MAX_REQUESTS = 100_000_000
-"""The most requests that one call sends."""
+"""The maximum number of requests that one call sends."""
 MAX_KEYS = 10_000_000
-"""The most keys that a load keeps in a list, and the most requests in a pipeline."""
+"""The maximum number of keys in a load's key list, and of requests in a pipeline."""
 MAX_CONNECTIONS = 65_535
-"""The most connections of a benchmark."""
+"""The maximum number of connections of a benchmark."""
 MAX_VALUE_BYTES = 256 * 1024 * 1024
 """The largest value that a lab generates."""
 MAX_DATABASES = 100_000
-"""The most `databases` of a server, each of which takes about 1 kB while it is empty."""
+"""The maximum `databases` setting. An empty database takes about 1 kB."""
 
 
 def check_duration(seconds: float, name: str = "seconds") -> float:
-    """Validate time that a call lets pass; raises ValueError beyond `MAX_RUN_SECONDS`."""
+    """Return a duration as a float; raise ValueError if it exceeds `MAX_RUN_SECONDS`."""
     if check_span(seconds, name) > MAX_RUN_SECONDS:
         raise ValueError(
             f"{name} is at most {MAX_RUN_SECONDS:,.0f} (30 days), not {seconds!r}: a lab runs"
@@ -54,7 +54,7 @@ def check_nodes(count: int, limit: int = MAX_NODES) -> None:
 
 
 def check_sentinels(servers: int, sentinels: int) -> None:
-    """Raise ValueError if so many Sentinels on so many servers exchange too many messages."""
+    """Raise ValueError if the Sentinels would exchange too many hello messages."""
     hellos = servers * sentinels**2
     if hellos > MAX_HELLOS:
         raise ValueError(
@@ -70,7 +70,7 @@ def check_config(config: Mapping[str, Any]) -> None:
             continue
         for line in value if isinstance(value, list | tuple) else [value]:
             digits = str(line).strip().strip("\"'")
-            # The server itself refuses what is not a number.
+            # The server itself rejects non-numeric values.
             if digits.isdecimal() and float(digits) > MAX_DATABASES:
                 raise ValueError(f"databases is at most {MAX_DATABASES:,}, not {digits:.30}")
 
@@ -82,7 +82,7 @@ def check_amount(amount: object, name: str, limit: float) -> None:
 
 
 def check_benchmark(settings: Settings) -> Settings:
-    """Return the settings of a load; raises ValueError if it would not end."""
+    """Return benchmark settings unchanged; raise ValueError if they exceed a limit."""
     check_amount(settings.clients, "clients", MAX_CONNECTIONS)
     check_amount(settings.pipeline, "pipeline", MAX_KEYS)
     if settings.duration_s is not None:

@@ -1,9 +1,8 @@
-"""A client that asks through a proxy at a steady rate, and knows what became of each request.
+"""A load generator that sends requests through a proxy and records the outcome of each.
 
-It is a stock redis-py client. What it asks is one of three things: it writes keys, it reads them,
-or it uses the shards as a cache: it reads a key, and where nothing is there it gets the value from
-elsewhere and writes it. Nothing is tried again behind its back, so that whatever a proxy answers is
-seen here, with its words.
+It uses a stock redis-py client and has three modes: write keys, read keys, or use the shards as a
+cache, which means reading a key and writing it on a miss. Retries are disabled, so every error from
+the proxy is recorded verbatim.
 """
 
 from __future__ import annotations
@@ -34,14 +33,14 @@ CLIENTS_MAX = 10_000
 
 @dataclass(slots=True)
 class Request:
-    """One request, and what became of it.
+    """One request and its outcome.
 
     Attributes:
         key: The key.
-        shard: The shard that has the key as long as all shards are in use.
-        sent: When it was sent, in seconds of the lab's clock.
-        ended: When the reply came or the client gave up. None while the client waits.
-        ok: Whether a reply came that is not an error.
+        shard: The shard that owns the key while no shard is ejected.
+        sent: The lab time at which it was sent, in seconds.
+        ended: When the reply arrived or the client gave up. None while it is pending.
+        ok: Whether it got a reply that is not an error.
         hit: Whether the reply has a value. None for a write, or without a reply.
         error: The error that the client saw.
     """
@@ -57,15 +56,15 @@ class Request:
 
 @dataclass(frozen=True, slots=True)
 class Interval:
-    """What a client saw in a stretch of time, by when its requests ended.
+    """Statistics of the requests that completed within a time interval.
 
     Attributes:
-        since: seconds of the lab's clock.
-        until: likewise.
-        answered: requests with a reply that was no error.
-        hits: replies with a value.
-        misses: replies that there is none.
-        errors: how often it saw which error.
+        since: The start of the interval, in seconds of lab time.
+        until: The end of the interval.
+        answered: The number of successful requests.
+        hits: The number of reads that found a value.
+        misses: The number of reads that found none.
+        errors: The number of requests for each error.
     """
 
     since: float
@@ -77,25 +76,24 @@ class Interval:
 
     @property
     def failed(self) -> int:
-        """Requests that ended in an error."""
+        """The number of requests that ended in an error."""
         return sum(self.errors.values())
 
     @property
     def hit_rate(self) -> float | None:
-        """The share of hits; None if nothing was read."""
+        """The fraction of reads that were hits, or None if there were no reads."""
         read = self.hits + self.misses
         return self.hits / read if read else None
 
 
 @dataclass(frozen=True, slots=True)
 class Toll:
-    """What a client has paid for a failure.
+    """The impact of an outage on a client.
 
     Attributes:
-        errors: Requests that ended in an error.
-        without_s: The longest time in which requests for the keys of one shard got no answer, in
-            seconds.
-        lost: Writes that were acknowledged, and that no shard has any more.
+        errors: The number of requests that ended in an error.
+        without_s: The longest time without a successful reply from one shard, in seconds.
+        lost: The number of acknowledged writes that can no longer be read.
     """
 
     errors: int
@@ -110,14 +108,13 @@ class Load:
         lab: The lab with the proxy.
         name: The name of the client.
         kind: "set", "get" or "cache".
-        rate: Requests per second, over all connections. After an outage, the client does not catch
-            up.
-        keys: The keys. None uses a new key for each request; its name begins with that of the
-            client.
-        zipf: How uneven the requests are: the n-th key gets 1/n**zipf as many as the first.
-        clients: The number of connections. Each has one request at a time.
+        rate: Requests per second, over all connections. The client does not catch up after an
+            outage.
+        keys: The keys. None uses a new key for each request, prefixed with the client's name.
+        zipf: The Zipf exponent: the n-th key gets 1/n**zipf as many requests as the first.
+        clients: The number of connections. Each has one request in flight at a time.
         proxy: The name of the proxy.
-        at: The host that the client lives on.
+        at: The host that the client runs on.
         options: Arguments for redis-py.
 
     Attributes:
@@ -174,14 +171,14 @@ class Load:
         return dict(Counter(request.error for request in self.failed).most_common())
 
     def over_time(self, every: float = 1.0, since: float | None = None) -> list[Interval]:
-        """What the client saw, in intervals of equal length.
+        """Return request statistics for consecutive intervals of equal length.
 
         Args:
             every: The length of an interval, in seconds.
-            since: When the first interval begins. None means with the first request.
+            since: The start of the first interval. None means the time of the first request.
 
         Raises:
-            ValueError: The length is not above zero.
+            ValueError: The length is not positive.
         """
         if not every > 0:
             raise ValueError(f"every is a number of seconds above zero, not {every}")
@@ -199,13 +196,13 @@ class Load:
         ]
 
     def lost(self, since: float = 0.0) -> list[Request]:
-        """The acknowledged writes that cannot be read any more.
+        """Return the acknowledged writes that can no longer be read.
 
         Args:
-            since: When the first of these writes was sent, in seconds of the lab's clock.
+            since: Check only the writes sent at or after this lab time, in seconds.
 
         Raises:
-            redis.RedisError: A shard does not answer.
+            redis.RedisError: A shard does not respond.
         """
         writes = [each for each in self.answered if each.sent >= since and each.hit is None]
         with self._lab.doing("find_lost", self.name):
@@ -213,14 +210,14 @@ class Load:
             values = values_of(client, [each.key for each in writes])
         return [each for each, value in zip(writes, values, strict=True) if value is None]
 
-    # What a scenario asks every client that writes.
+    # Scenario replay calls `missing` on every kind of writer.
     missing = lost
 
     def toll(self, since: float) -> Toll:
-        """What the client has paid since a moment, in seconds of the lab's clock.
+        """Return the errors, downtime and lost writes since a lab time, in seconds.
 
         Raises:
-            redis.RedisError: A shard does not answer.
+            redis.RedisError: A shard does not respond.
         """
         errors = sum(each.ended is not None and each.ended >= since for each in self.failed)
         answers: dict[str, list[float]] = {}
@@ -241,7 +238,7 @@ class Load:
         return bool(self._tasks) and not self._lab.closed
 
     def stop(self) -> None:
-        """Stop the client. You can call it again."""
+        """Stop the client. This method is idempotent."""
         if self.is_running:
             with self._lab.done("stop_load", self.name):
                 self._lab.run(self._stop())
@@ -283,7 +280,7 @@ class Load:
                 request.hit = await client.get(key) is not None
                 if self.kind == "cache" and not request.hit:
                     await client.set(key, VALUE)
-        # Whatever it is: a connection that breaks in redis-py's hands may end in any exception.
+        # redis-py can raise any exception type when a connection breaks.
         except Exception as failure:
             request.error = _words(failure)
         else:
@@ -292,14 +289,14 @@ class Load:
 
 
 def listed(keys: Iterable[str] | int | None) -> list[str] | None:
-    """The keys that are asked for, in an order that is the same in every process.
+    """Validate the keys of a load and return them as a list, in a deterministic order.
 
     Args:
-        keys: which, or how many; None is a new one for each request, and stays so.
+        keys: The keys, or their number. None means a new key per request, and returns None.
 
     Raises:
-        TypeError: these are no keys.
-        ValueError: there is none.
+        TypeError: The argument is not a count or an iterable of strings.
+        ValueError: There are no keys, or too many.
     """
     if keys is None:
         return None
@@ -320,7 +317,7 @@ def listed(keys: Iterable[str] | int | None) -> list[str] | None:
 
 
 def _drawer(random: Random, keys: Sequence[str] | None, zipf: float) -> Callable[[], str]:
-    """What gives the next key; an empty one where each is new."""
+    """Return a function that draws the next key, or that returns "" if every key is new."""
     if keys is None:
         return str
     weights = list(accumulate(1 / (place**zipf) for place in range(1, len(keys) + 1)))
@@ -328,7 +325,7 @@ def _drawer(random: Random, keys: Sequence[str] | None, zipf: float) -> Callable
 
 
 def _words(failure: BaseException) -> str:
-    """What a client gets to see: a proxy's own words, or what happened to the connection."""
+    """Return the proxy's error reply, or the type and message of a connection error."""
     if isinstance(failure, redis.ResponseError):
         return str(failure)
     return f"{type(failure).__name__}: {failure}"

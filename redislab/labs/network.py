@@ -1,4 +1,4 @@
-"""A lab of several nodes: what was done to the links between them is remembered, to be shown."""
+"""`NetworkLab`: network partitions, and a record of the active cuts and delays for views."""
 
 from __future__ import annotations
 
@@ -11,13 +11,13 @@ from redislab.labs.base import Lab, Named
 from redislab.worlds.base import BOTH, NodeHandle, WorldError, directions
 
 Side = Named | Iterable[Named]
-"""One host, or several."""
+"""One side of a partition: a host or several hosts."""
 Which = bool | Collection[int] | None
-"""Which nodes are real programs: all, none, those at these places; None is as the world has it."""
+"""The nodes that run real programs: all, none, those at these indexes, or None for the default."""
 
 
 class NetworkLab(Lab):
-    """A lab whose nodes talk to each other. It remembers the faults between them."""
+    """A lab whose nodes connect to each other. It tracks the active network faults."""
 
     def __init__(self, world: WorldName, seed: int, **options: Any) -> None:
         super().__init__(world, seed, **options)
@@ -26,41 +26,40 @@ class NetworkLab(Lab):
 
     @property
     def cuts(self) -> tuple[tuple[str, str], ...]:
-        """Each cut that was made and not healed, as (from, to)."""
+        """The active cuts, as (from, to)."""
         return tuple(self._cuts)
 
     @property
     def delays(self) -> tuple[tuple[str, str, float], ...]:
-        """Each delay that was made and not healed, as (a, b, seconds one way)."""
+        """The active delays, as (a, b, one-way seconds)."""
         return tuple((*pair, seconds) for pair, seconds in self._delays.items())
 
     def cut(self, a: Named, b: Named, direction: str = BOTH) -> None:
-        """Let nothing through between two hosts.
+        """Block all traffic between two hosts.
 
-        Each node is a host of its own, by the name of the node. "client" is the host of the lab's
-        clients and of all other programs.
+        Each node runs on its own host, which has the node's name. The lab's clients and all other
+        programs run on the host "client".
 
         Args:
             a: The first host.
             b: The second host.
-            direction: "both", or only one way: "a->b" or "b->a".
+            direction: "both", or one direction only: "a->b" or "b->a".
         """
         super().cut(a, b, direction)
         self._cuts |= dict.fromkeys(directions(str(a), str(b), direction))
 
     def partition(self, *sides: Side, between: Side = ()) -> None:
-        """Split the network, so that nothing gets from one side to another.
+        """Partition the network, blocking all traffic between the sides.
 
-        Hosts that you do not name stay together as one more side. So `lab.partition(["redis-1",
-        "client"])` cuts these two off from all others. Earlier cuts stay. `heal` undoes all of
-        them.
+        The hosts that you do not list form one more side, so `lab.partition(["redis-1", "client"])`
+        isolates these two from all others. Earlier cuts remain. `heal` removes all of them.
 
         Args:
             sides: The hosts of each side: nodes, "client", and other hosts that have clients.
-            between: Hosts that reach all sides, and that all sides reach.
+            between: Hosts that stay connected to all sides.
 
         Raises:
-            ValueError: A host does not exist or is on two sides. Nothing is cut then.
+            ValueError: A host does not exist or is on two sides. Nothing is cut in that case.
         """
         apart = sides_of(self._world.hosts, sides, between)
         self._world.partition(apart)
@@ -73,17 +72,17 @@ class NetworkLab(Lab):
         Args:
             a: The first host.
             b: The second host.
-            seconds: The latency that is added to each way.
-            jitter: Seconds of random latency on top of it, at most.
+            seconds: The latency to add in each direction.
+            jitter: The maximum additional random latency, in seconds.
         """
         super().delay(a, b, seconds, jitter)
         self._delays[str(a), str(b)] = seconds
 
     def heal(self, a: Named | None = None, b: Named | None = None) -> None:
-        """Undo all cuts and delays, or only those between two hosts.
+        """Remove all cuts and delays, or only those between two hosts.
 
         Raises:
-            ValueError: Only one host is named.
+            ValueError: Only one host is given.
         """
         super().heal(a, b)
         if a is None:
@@ -96,16 +95,16 @@ class NetworkLab(Lab):
 
 
 def check_following(lab: Lab, node: Named, master: Named) -> None:
-    """Raises WorldError if a server cannot be a replica of another one."""
+    """Raise WorldError if a server's version cannot replicate from the given master."""
     refusal = why_not_following(lab, node, master)
     if refusal:
         raise WorldError(refusal)
 
 
 def why_not_following(lab: Lab, node: Named, master: Named) -> str:
-    """Why a server cannot be a replica of another one; empty if it can.
+    """Return the reason why a server cannot replicate from a master, or "" if it can.
 
-    Ours sends its data as Redis 7.0 does, and what is older does not read that.
+    redislab sends its data in the format of Redis 7.0, which older servers cannot read.
     """
     server, other = (lab.place.server_of(str(each)) for each in (node, master))
     if server is None or other is None or not server.version < (7, 0) <= other.version:
@@ -119,15 +118,15 @@ def why_not_following(lab: Lab, node: Named, master: Named) -> str:
 def sides_of(
     hosts: Collection[str], sides: Iterable[Side], between: Side = ()
 ) -> list[Sequence[str]]:
-    """The sides of a partition by the names of their hosts: those given, and that of the rest.
+    """Return the host names of each side of a partition, plus a side with all remaining hosts.
 
     Args:
-        hosts: all that there are.
-        sides: as `NetworkLab.partition` takes them.
-        between: likewise.
+        hosts: All hosts.
+        sides: As for `NetworkLab.partition`.
+        between: As for `NetworkLab.partition`.
 
     Raises:
-        ValueError: see there.
+        ValueError: A host does not exist or is on two sides.
     """
     named = [names_of(side) for side in sides]
     place: dict[str, int] = {}
@@ -141,16 +140,16 @@ def sides_of(
 
 
 def names_of(side: Side) -> list[str]:
-    """The names of the hosts of a side, each once."""
+    """Return the distinct host names of a side."""
     hosts = [side] if isinstance(side, str | NodeHandle) else side
     return list(dict.fromkeys(str(host) for host in hosts))
 
 
 def is_real(which: Which, place: int) -> bool | None:
-    """Whether the node at a place is a real one; None is as the world has it.
+    """Return whether the node at an index runs a real program; None means the world's default.
 
     Raises:
-        TypeError: this names no nodes.
+        TypeError: The selection is not a bool, a collection of indexes, or None.
     """
     if which is None or isinstance(which, bool):
         return which

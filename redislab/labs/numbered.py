@@ -1,7 +1,7 @@
-"""A client that writes numbered keys at a steady rate, and remembers what became of each write.
+"""The base class of clients that write numbered keys and record the outcome of each write.
 
-Every write is a key of its own with its number as the value, so the data of a server say which of
-the acknowledged writes it has.
+Each write uses its own key with its number as the value, so a server's data shows which of the
+acknowledged writes it has.
 """
 
 from __future__ import annotations
@@ -18,18 +18,18 @@ import redis
 from redislab.labs.base import Lab
 from redislab.worlds.tasks import end_task
 
-_BATCH = 500  # keys that are read at once
+_BATCH = 500
 
 
 @dataclass(slots=True)
 class Write:
-    """One write, and what became of it.
+    """One write and its outcome.
 
     Attributes:
         key: The key. Its value is the number.
-        number: The number of the write, from 0.
-        sent: When it was first sent, in seconds of the lab's clock.
-        ended: When the reply came or the client gave up. None while the client waits.
+        number: The sequence number of the write, from 0.
+        sent: The lab time at which it was first sent, in seconds.
+        ended: When the reply arrived or the client gave up. None while it is pending.
         acknowledged: Whether the reply was OK.
         node: The name of the server that acknowledged it.
         error: The error that the client saw.
@@ -45,17 +45,17 @@ class Write:
 
 
 class NumberedWriter(ABC):
-    """Writes until it is stopped; where to, is for the classes below it to say.
+    """A client that writes at a steady rate until it is stopped. Subclasses choose the server.
 
     Args:
-        lab: whose servers it writes to.
-        client: of asyncio; it is closed with the writer.
-        name: of the writer: its keys begin with it.
-        rate: writes a second; after a silence it does not make up for what it could not write.
+        lab: The lab to write to.
+        client: An asyncio client, which is closed when the writer stops.
+        name: The writer's name, used as the key prefix.
+        rate: Writes per second. The writer does not catch up after an outage.
 
     Attributes:
-        writes: all it wrote, in order.
-        is_listed: whether its lab can have it again, by its name.
+        writes: All writes so far, in order.
+        is_listed: Whether the lab can look the writer up by name, as scenario replay requires.
     """
 
     is_listed = True
@@ -84,7 +84,7 @@ class NumberedWriter(ABC):
 
     @property
     def failed(self) -> list[Write]:
-        """The writes that ended without an OK. A server may have them all the same."""
+        """The writes that ended without an OK. A server may still have applied them."""
         return [
             write for write in self.writes if write.ended is not None and not write.acknowledged
         ]
@@ -95,24 +95,24 @@ class NumberedWriter(ABC):
         return self._task is not None and not self._lab.closed
 
     def stop(self) -> None:
-        """Stop the client. You can call it again."""
+        """Stop the client. This method is idempotent."""
         if self.is_running:
             with self._lab.doing("stop", self.name) if self.is_listed else nullcontext():
                 self._lab.run(self._stop())
 
     def _node_at(self, where: tuple[str, int]) -> str:
-        """The name of the node at an address; the address itself if there is none."""
+        """Return the name of the node at an address, or "host:port" if there is none."""
         if where not in self._names:
             self._names = {(each.host, each.port): each.name for each in self._lab.nodes.values()}
         return self._names.get(where, f"{where[0]}:{where[1]}")
 
     @abstractmethod
     async def _send(self, write: Write) -> str:
-        """Write it; return the name of the server that has acknowledged it."""
+        """Send a write, and return the name of the server that acknowledged it."""
 
     @staticmethod
     def _worded(failure: Exception) -> str:
-        """What a failed write says of itself."""
+        """Return the text to store as the `error` of a failed write."""
         return f"{type(failure).__name__}: {failure}"
 
     async def _start(self) -> None:
@@ -138,7 +138,7 @@ class NumberedWriter(ABC):
         self.writes.append(write)
         try:
             write.node = await self._send(write)
-        # Whatever it is: a connection that breaks in redis-py's hands may end in any exception.
+        # redis-py can raise any exception type when a connection breaks.
         except Exception as failure:
             write.error = self._worded(failure)
         else:
@@ -147,13 +147,13 @@ class NumberedWriter(ABC):
 
 
 def missing_at(client: redis.Redis, writes: Sequence[Write]) -> list[Write]:
-    """Those of the writes that the server of a client, which decodes replies, does not have."""
+    """Return the writes that a server does not have. The client must decode responses."""
     found = values_of(client, [write.key for write in writes])
     return [write for write, value in zip(writes, found, strict=True) if value != str(write.number)]
 
 
 def values_of(client: redis.Redis, keys: Sequence[str]) -> list[Any]:
-    """The values of very many keys, some at a time, so that nobody waits long for the answer."""
+    """Return the values of many keys, read in batches so that no single MGET blocks for long."""
     reader: Any = client
     return [
         value

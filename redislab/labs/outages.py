@@ -1,10 +1,10 @@
-"""What an outage between a master and a replica costs: cut, write, heal, and see what was sent.
+"""Experiment: cut a replication link, keep writing, heal it, and measure the resync.
 
-An outage ends in one of three ways. If it is shorter than `repl-timeout`, neither side gives the
-connection up, and TCP delivers late what was written meanwhile. If it is longer, the replica comes
-back with PSYNC: either the master's backlog still holds all that it missed (a partial
-resynchronization), or it does not, and all data is sent anew (a full one). Which it was is told by
-the counters of the master's INFO, so the experiment is the same in every world.
+An outage ends in one of three ways. If it is shorter than `repl-timeout`, neither side closes the
+connection, and TCP delivers the writes late. If it is longer, the replica reconnects with PSYNC:
+either the master's backlog still holds everything that it missed (a partial resynchronization), or
+the whole data set is sent again (a full one). The outcome is read from the master's INFO counters,
+so the experiment works the same in every world.
 """
 
 from __future__ import annotations
@@ -19,28 +19,28 @@ from redislab.worlds.base import NodeHandle
 Verdict = Literal["not noticed", "partial", "full"]
 
 _LOOK_SECONDS = 0.25
-_REPAIR_SECONDS_MAX = 180.0  # a simulated TCP may wait for two minutes before it tries again
+_REPAIR_SECONDS_MAX = 180.0  # simulated TCP may back off for two minutes
 
 
 class TimePasser(Protocol):
-    """Lets time pass: a lab, or a watch that takes pictures meanwhile."""
+    """An object that advances lab time: a lab, or a watch that records frames meanwhile."""
 
     def run_for(self, seconds: float) -> None:
-        """Let that much time pass."""
+        """Advance the lab time by the given number of seconds."""
         ...
 
 
 @dataclass(frozen=True, slots=True)
 class Outage:
-    """An outage that is over.
+    """The result of a replication outage.
 
     Attributes:
-        seconds: how long nothing got through.
-        bytes_per_second: how much was written to the stream meanwhile.
-        missed: bytes of the stream that the replica had not got when the link was healed.
-        verdict: how it was repaired.
-        sent: bytes that the master sent to its replicas to repair it.
-        repaired_after: seconds from the healing until the replica had everything.
+        seconds: The duration of the cut.
+        bytes_per_second: The write rate of the replication stream during the cut.
+        missed: The bytes of the stream that the replica lacked when the link was healed.
+        verdict: The kind of resynchronization that followed.
+        sent: The bytes that the master sent to its replicas to catch them up.
+        repaired_after: The seconds from healing the link until the replica had caught up.
     """
 
     seconds: float
@@ -61,19 +61,19 @@ def outage(
     value_bytes: int = 1000,
     keys: int = 100,
 ) -> Outage:
-    """Cut a replica off for a while, with a client that writes to the master.
+    """Cut a replica off while a client writes to the master, and measure the resync.
 
     Args:
-        lab: a master and its replicas.
-        seconds: how long to cut the link.
-        bytes_per_second: of the stream, written meanwhile.
-        replica: which one; None is the first.
-        watch: a `ReplicationWatch` that is to record it.
-        value_bytes: the size of the values; larger ones make the same bytes with less work.
-        keys: how many keys are written to.
+        lab: A master and its replicas.
+        seconds: How long to cut the link.
+        bytes_per_second: The write rate of the replication stream during the cut.
+        replica: The replica to cut off. None means the first one.
+        watch: A `ReplicationWatch` that records the experiment.
+        value_bytes: The size of the values. Larger values produce the same bytes with less work.
+        keys: The number of keys to write to.
 
     Raises:
-        TimeoutError: the replica did not get everything within three minutes.
+        TimeoutError: The replica did not catch up within three minutes.
     """
     master = lab.master
     node = lab.replicas[0] if replica is None else lab.find(replica)
@@ -103,14 +103,15 @@ def outage(
 
 
 def sent_to_replicas(now: ReplicationSnapshot, master: NodeHandle) -> int:
-    """Bytes that the master has sent to its replicas.
+    """Return the bytes that the master has sent to its replicas.
 
-    Before Redis 7.0 it does not tell them from those for clients, and Redis 8 does not count a full
-    copy. Then it is what the replicas have got.
+    Before Redis 7.0, the master does not count them separately from client traffic, and Redis 8
+    does not count a full sync. For those versions, this returns the bytes that the replicas
+    received.
     """
     told = now.node(master).info
     release = int(str(told["redis_version"]).partition(".")[0])
-    if release == 7:  # Valkey says so, too
+    if release == 7:  # Valkey also reports version 7
         return int(told["total_net_repl_output_bytes"])
     counter = "total_net_input_bytes" if release < 7 else "total_net_repl_input_bytes"
     return sum(int(now.node(each.name).info[counter]) for each in now.followers)

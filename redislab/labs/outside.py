@@ -1,10 +1,10 @@
-"""A writer that is a program of its own, in another language, and is watched from outside.
+"""Run an external program, such as a Node.js client, as a writer and collect its results.
 
-It writes numbered keys to whoever the Sentinels of a lab name, or to a cluster, as the lab's own
-writer does, and tells of each write what became of it, one line of JSON each, so that both can be
-held against each other. The book and the tests run `notebooks/03-sentinel/ioredis/writer.cjs` and
-`notebooks/04-cluster/ioredis/writer.cjs`, programs for Node.js. Such a program needs real sockets,
-and so a lab in a world that has them.
+Like the lab's own writer, the program writes numbered keys to the master that the Sentinels report,
+or to a cluster. It prints the outcome of each write as a line of JSON, so that the two clients can
+be compared. The book and the tests run `notebooks/03-sentinel/ioredis/writer.cjs` and
+`notebooks/04-cluster/ioredis/writer.cjs`. Such a program needs real sockets, so the lab must be in
+"live" or "redis".
 """
 
 from __future__ import annotations
@@ -27,14 +27,14 @@ from redislab.worlds.base import OBSERVER, Event
 if TYPE_CHECKING:
     from redislab.labs.sentinel import SentinelLab
 
-# How long it may take until it is connected to the master.
+# How long the program may take to connect to the master.
 _READY_SECONDS = 20.0
-# It finishes the write that is under way; one that waits for a silent server never ends.
+# Time to finish the write in flight; a write to an unresponsive server would never finish.
 _STOP_SECONDS = 1.0
 
 
 def missing_program(script: Path) -> str:
-    """What a program for Node.js lacks on this machine, as a sentence; empty if nothing."""
+    """Return a sentence naming what a Node.js script needs installed, or "" if it can run."""
     if shutil.which("node") is None:
         return "This needs Node.js, which is not installed here."
     if not (script.parent / "node_modules").exists():
@@ -43,22 +43,22 @@ def missing_program(script: Path) -> str:
 
 
 class OutsideWriter:
-    """A program that writes, from when it is connected until it is stopped.
+    """A Node.js process that writes numbered keys from when it connects until it is stopped.
 
     Args:
-        lab: whose Sentinels it asks, or the cluster that it writes to; in `live` or `redis`.
-        script: the program.
-        options: what it is told besides where the Sentinels are and what they call the master, or
-            where the nodes of the cluster are: passwords, its client library's options.
-        name: of the writer: its keys begin with it.
+        lab: The Sentinel or Cluster lab to write to, in "live" or "redis".
+        script: The path of the program.
+        options: Settings to pass in addition to the addresses and the master name, such as
+            passwords and client library options.
+        name: The writer's name, used as the key prefix.
 
     Attributes:
-        writes: all it wrote, in order.
-        events: what its client told meanwhile.
+        writes: All completed writes, in order.
+        events: The events that the client library reported.
 
     Raises:
-        RuntimeError: the program lacks something, ended at once or does not come to its master;
-            the message says why.
+        RuntimeError: The program is missing a dependency, exited at once, or cannot reach the
+            master. The message gives the reason.
     """
 
     def __init__(
@@ -77,7 +77,7 @@ class OutsideWriter:
         self.events: list[Event] = []
         self._lab = lab
         settings = {**_where(lab), "prefix": name, **(options or {})}
-        # Its clock is that of the day; the lab's begins with the lab.
+        # The program reports wall-clock times; lab time starts at zero.
         self._began = time.time() - lab.now
         self._ports = {each.port: each.name for each in lab.nodes.values()}
         self._process = subprocess.Popen(
@@ -97,19 +97,19 @@ class OutsideWriter:
 
     @property
     def acknowledged(self) -> list[Write]:
-        """Those that were acknowledged."""
+        """The writes that a server has acknowledged."""
         return [write for write in self.writes if write.acknowledged]
 
     @property
     def failed(self) -> list[Write]:
-        """Those that were not: they may have been written all the same."""
+        """The writes that ended without an OK. A server may still have applied them."""
         return [write for write in self.writes if not write.acknowledged]
 
     def stop(self) -> None:
-        """Let it end, and read what it told. May be called again.
+        """Stop the program and read its remaining output. This method is idempotent.
 
         Raises:
-            RuntimeError: it ended with an error; the message is what it said.
+            RuntimeError: The program exited with an error. The message is its stderr.
         """
         process = self._process
         assert process.stdin is not None, "they are pipes"
@@ -128,10 +128,10 @@ class OutsideWriter:
             raise RuntimeError(complaints.strip())
 
     def missing(self) -> list[Write]:
-        """The acknowledged writes that are gone.
+        """Return the acknowledged writes that were lost.
 
         Raises:
-            redis.RedisError: the master does not answer, or a slot is not served.
+            redis.RedisError: The master does not respond, or a slot is not served.
         """
         wanted = self.acknowledged
         if isinstance(self._lab, ClusterLab):
@@ -141,11 +141,11 @@ class OutsideWriter:
         return missing_at(self._lab.client(at=OBSERVER, decode_responses=True), wanted)
 
     def lost(self) -> list[Lost]:
-        """The same, each with the way in which it was lost; only behind Sentinels.
+        """Return the acknowledged writes that were lost, each with the cause (Sentinel only).
 
         Raises:
-            redis.RedisError: the master does not answer.
-            TypeError: the lab is a cluster, whose clients do not tell which node answered them.
+            redis.RedisError: The master does not respond.
+            TypeError: The lab is a cluster, whose clients do not report which node replied.
         """
         if isinstance(self._lab, ClusterLab):
             raise TypeError("nobody knows which node of the cluster had a write: use missing()")
@@ -154,11 +154,11 @@ class OutsideWriter:
         return [explain(write, reigns) for write in missing]
 
     def _listen(self) -> None:
-        """Read what it tells until it ends."""
+        """Read the program's output until it exits."""
         assert self._process.stdout is not None, "it is a pipe"
         with self._process.stdout as lines:
             for line in lines:
-                # Who is killed may be cut off in the middle of one.
+                # A killed process may leave an incomplete last line.
                 with contextlib.suppress(json.JSONDecodeError):
                     self._read(json.loads(line))
         self._is_ready.set()
@@ -185,7 +185,7 @@ class OutsideWriter:
 
 
 def _where(lab: SentinelLab | ClusterLab) -> dict[str, Any]:
-    """What a program has to know to find its master."""
+    """Return the addresses that the program needs to find its master."""
     if isinstance(lab, ClusterLab):
         return {"nodes": [{"host": each.host, "port": each.port} for each in lab.nodes.values()]}
     sentinels = [{"host": each.host, "port": each.port} for each in lab.sentinels]

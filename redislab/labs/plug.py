@@ -1,10 +1,9 @@
-"""Pulling the plug: what is left of acknowledged writes when a process or a machine dies.
+"""Durability experiment: which acknowledged writes survive a process crash or a power failure.
 
-A client counts upward with INCR, one write after the other, and remembers when each was
-acknowledged. Then the process is killed, or in `sim` the machine loses its power. What is left is
-the value of the counter after a restart: since each write is one more, it says exactly which of
-them survived. `where_writes_are` looks, meanwhile, at how far they have got: into the server's
-memory, into the operating system's page cache, onto the disk.
+A client increments a counter with sequential INCRs and records when each was acknowledged. Then the
+process is killed or, in "sim", the machine loses power. The counter's value after a restart shows
+exactly which writes survived. `durability_offsets` reports how far the writes have progressed
+meanwhile: to the server's memory, the page cache, or the disk.
 """
 
 from __future__ import annotations
@@ -30,23 +29,23 @@ Fault = Literal["kill -9", "power failure"]
 COUNTER = b"writes"
 _ONE = bulks((b"INCRBY", COUNTER, b"1"))
 _LOOK_SECONDS = 0.25
-# The kernel looks every five seconds for what has waited for thirty.
+# Every five seconds, the kernel writes back pages that have been dirty for thirty.
 _KERNEL_SECONDS = 35.0
-# Of `appendfsync everysec`: the next whole second, the cron that notices it, the sync itself.
+# `appendfsync everysec`: up to a second, plus the next cron tick, plus the fsync itself.
 _EVERYSEC_SECONDS = 1.2
-# While an fsync is under way, Redis postpones the write itself for so long, and acknowledges.
+# While an fsync is in progress, Redis postpones the write this long but still acknowledges.
 _POSTPONED_SECONDS = 2.0
 
 
 @dataclass(frozen=True, slots=True)
 class Mode:
-    """A way of keeping data, and what it promises.
+    """A persistence configuration and its durability guarantee.
 
     Attributes:
-        name: as a table says it.
-        config: its directives.
-        killed: how old a write may be, in seconds, that a killed process loses.
-        unplugged: the same for a machine without power.
+        name: The label for tables.
+        config: The redis.conf directives.
+        killed: The maximum age of a write that is lost when the process is killed, in seconds.
+        unplugged: The maximum age of a write that is lost in a power failure, in seconds.
     """
 
     name: str
@@ -55,22 +54,22 @@ class Mode:
     unplugged: float
 
     def promise(self, fault: Fault) -> float:
-        """How old a lost write may be at most, in seconds; infinity is no promise."""
+        """Return the maximum age of a write that the fault may lose; infinity means no bound."""
         return self.killed if fault == "kill -9" else self.unplugged
 
 
 def modes(save_seconds: int = 10) -> tuple[Mode, ...]:
-    """Every way of keeping data, from none to every write.
+    """Return all persistence modes, from no persistence to an fsync for every write.
 
     Args:
-        save_seconds: how often the mode with snapshots takes one.
+        save_seconds: The snapshot interval of the RDB mode.
     """
 
     def appending(policy: str, unplugged: float, killed: float = 0.0) -> Mode:
         config = {"save": "", "appendonly": "yes", "appendfsync": policy}
         return Mode(f"AOF, {policy}", config, killed, unplugged)
 
-    # A snapshot is due after so many seconds, is noticed by the next cron, and takes its time.
+    # Once a snapshot is due, the next cron tick has to start it, and saving takes time.
     snapshot = save_seconds + 0.5
     return (
         Mode("nothing", {"save": "", "appendonly": "no"}, float("inf"), float("inf")),
@@ -83,17 +82,17 @@ def modes(save_seconds: int = 10) -> tuple[Mode, ...]:
 
 @dataclass(frozen=True, slots=True)
 class Plug:
-    """One time that the plug was pulled.
+    """The data loss from one crash.
 
     Attributes:
-        mode: how data were kept.
-        fault: what happened.
-        moment: after how many seconds.
-        acknowledged: writes that the client had a reply to.
-        recovered: the counter after the restart.
-        lost: acknowledged writes that are gone.
-        age: of the oldest of them, in seconds before the fault; 0 if none is lost.
-        promised: how large that may be.
+        mode: The name of the persistence mode.
+        fault: The kind of crash.
+        moment: The seconds of writing before the crash.
+        acknowledged: The number of writes that the client got a reply to.
+        recovered: The value of the counter after the restart.
+        lost: The number of acknowledged writes that were lost.
+        age: The age of the oldest lost write at the crash, in seconds; 0 if none was lost.
+        promised: The maximum `age` that the mode guarantees.
     """
 
     mode: str
@@ -107,18 +106,18 @@ class Plug:
 
     @property
     def kept_promise(self) -> bool:
-        """Whether no more was lost than may be."""
+        """Whether the loss is within the guarantee of the persistence mode."""
         return self.age <= self.promised
 
 
 @dataclass(frozen=True, slots=True)
 class Whereabouts:
-    """How far the writes have got at one moment, each the number of the latest one.
+    """The number of the latest write that has reached each level of durability.
 
     Attributes:
-        acknowledged: the client had a reply, so the server has it in its memory.
-        cached: it is in a file, as programs see it.
-        stored: it is on the disk.
+        acknowledged: Acknowledged to the client, so in the server's memory.
+        cached: Written to a file, so at least in the page cache.
+        stored: Synced to the disk.
     """
 
     acknowledged: int
@@ -138,22 +137,22 @@ def pull_the_plug(
     sync_seconds: float | None = None,
     on_look: Callable[[SingleLab, Whereabouts], object] | None = None,
 ) -> Plug:
-    """Write for a while, let the process or the machine die, and see what is left.
+    """Write for a while, crash the process or the machine, and count the lost writes.
 
     Args:
-        mode: how to keep the data.
-        fault: what happens; a power failure only in `sim`.
-        moment: when, in seconds.
-        world: where.
-        seed: of everything that is left to chance.
-        rate: writes a second.
-        kept: see `Lab.power_off`.
-        sync_seconds: in `sim`, how long an fsync takes; None is a millisecond.
-        on_look: in `sim`, told four times a second how far the writes have got.
+        mode: The persistence mode.
+        fault: The kind of crash. A power failure requires "sim".
+        moment: The seconds of writing before the crash.
+        world: The world to run in.
+        seed: The seed for all random choices.
+        rate: Writes per second.
+        unsynced_fraction: See `Lab.power_off`.
+        sync_seconds: In "sim", the duration of an fsync. None means a millisecond.
+        on_sample: In "sim", called four times per second with the lab and its durability offsets.
 
     Raises:
-        ValueError: there is no such fault, or a number that cannot be.
-        WorldError: the power was to fail in a real world.
+        ValueError: The fault is unknown, or a number is invalid.
+        WorldError: A power failure was requested outside "sim".
     """
     if fault not in get_args(Fault):
         raise ValueError(f"there are the faults {', '.join(get_args(Fault))}, not {fault!r}")
@@ -187,7 +186,7 @@ async def _write(
     rate: float,
     on_look: Callable[[SingleLab, Whereabouts], object] | None,
 ) -> None:
-    """Count upward until the time is over."""
+    """Increment the counter at a steady rate, appending each acknowledgment time to `times`."""
     loop = asyncio.get_running_loop()
     client: Any = lab.async_client()
     begun = loop.time()
@@ -213,16 +212,16 @@ async def _look(
 
 
 def where_writes_are(lab: SingleLab, acknowledged: int) -> Whereabouts:
-    """How far the writes of a lab in `sim` have got, of which so many were acknowledged."""
+    """Return the durability offsets of a lab in "sim", given the acknowledged write count."""
     disk = lab.disk()
     return Whereabouts(acknowledged, counted(disk.files()), counted(disk.medium()))
 
 
 def counted(files: Mapping[str, bytes]) -> int:
-    """The value of the counter that a server would find in these files.
+    """Return the counter value that a server would load from these files.
 
-    That is the value in the base, or in `dump.rdb`, and one more for each write in the increments.
-    Before Redis 7.0 base and increments are one file.
+    That is the value in the AOF base file or in `dump.rdb`, plus one for each write in the
+    incremental files. Before Redis 7.0, the base and the increments are a single file.
     """
     manifest = next((data for path, data in files.items() if path.endswith(".manifest")), None)
     by_name = {basename(path): data for path, data in files.items()}
@@ -235,9 +234,9 @@ def counted(files: Mapping[str, bytes]) -> int:
 
 
 def _in_file(data: bytes) -> int:
-    """What a file adds to the counter: its value in a snapshot, and one for each write behind it.
+    """Return a file's part of the counter: the RDB value plus one for each appended write.
 
-    A snapshot that is not whole has nothing.
+    A truncated or corrupt RDB counts as 0.
     """
     if not data.startswith(MAGICS):
         return data.count(_ONE)
@@ -252,34 +251,34 @@ def _in_file(data: bytes) -> int:
 
 
 class _Counter:
-    """Looks for the counter among the keys of a file, and minds nothing else."""
+    """An RDB handler that extracts the counter's value and ignores everything else."""
 
     def __init__(self) -> None:
         self.value = 0
 
     def select(self, database: int) -> None:
-        """The keys that follow belong to this database."""
+        """Ignore a database selector."""
 
     def key(self, key: bytes, kind: int, value: Any, *_: Any, **__: Any) -> None:
-        """A key with its value."""
+        """Store the value if the key is the counter."""
         if key == COUNTER:
             self.value = int(value)
 
     def empty(self, key: bytes) -> None:
-        """A key whose value has no elements."""
+        """Ignore a key with an empty value."""
 
     def aux(self, name: bytes, value: bytes) -> None:
-        """A fact about the file."""
+        """Ignore an auxiliary field."""
 
     def resize(self, keys: int, expiring: int) -> None:
-        """How many keys there are."""
+        """Ignore a database size hint."""
 
     def library(self, source: bytes) -> str | None:
-        """The source of a library."""
+        """Ignore a function library."""
         return None
 
 
 def random_moments(seed: int, count: int, earliest: float, latest: float) -> list[float]:
-    """So many moments, drawn evenly between two, in seconds."""
+    """Return `count` times drawn uniformly between `earliest` and `latest`, in seconds."""
     random = Random(f"moments/{seed}")
     return [round(random.uniform(earliest, latest), 3) for _ in range(count)]

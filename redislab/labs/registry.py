@@ -1,9 +1,8 @@
-"""Which labs and views a notebook's cells have made: running a cell again closes its earlier ones.
+"""Track the labs and views of each notebook cell, and close them when the cell runs again.
 
-A reader runs a cell twice, and the first lab is still there, held by a variable or by IPython's
-output history. A lab that is made by another run of the same cell takes its place: the earlier one
-is closed. So it is with a view that a cell shows. Several labs of one run of a cell live side by
-side, and outside notebooks nothing is replaced.
+When a reader runs a cell twice, the first lab stays alive through a variable or IPython's output
+history. So a lab or view from a new run of a cell closes those from earlier runs of that cell. Labs
+from the same run coexist, and nothing is closed outside notebooks.
 """
 
 from __future__ import annotations
@@ -23,13 +22,13 @@ _ask: Callable[[], tuple[str, int]] | None = None
 
 
 def follow(ask: Callable[[], tuple[str, int]]) -> None:
-    """Ask this for the cell that runs, and for the number of its run, where no IPython runs it."""
+    """Set the function that returns the current cell ID and run number, without IPython."""
     global _ask  # noqa: PLW0603 - there is one notebook
     _ask = ask
 
 
 def register(lab: Any) -> None:
-    """A cell makes a lab: close those that earlier runs of the cell have made."""
+    """Register a lab for the current cell, and close the labs from the cell's earlier runs."""
     place = None if _APART.get() else _cell()
     if place is None:
         return
@@ -48,7 +47,7 @@ def register(lab: Any) -> None:
 
 @contextmanager
 def apart() -> Iterator[None]:
-    """What is made in here is of no cell: it takes nobody's place, and another one ends it."""
+    """Skip registration in this block: new labs replace none, and the caller closes them."""
     token = _APART.set(True)
     try:
         yield
@@ -57,10 +56,10 @@ def apart() -> Iterator[None]:
 
 
 def _cell() -> tuple[str, int] | None:
-    """The cell that runs, by the front end's id or its own text, and the number of its run."""
+    """Return the current cell's ID (or code filename) and run number; None outside notebooks."""
     if _ask is not None:
         return _ask()
-    # Another thread may be importing IPython just now: then it has no such function yet.
+    # If another thread is still importing IPython, the function may not exist yet.
     get_shell = getattr(sys.modules.get("IPython"), "get_ipython", None)
     shell = get_shell() if get_shell is not None else None
     if shell is None:

@@ -1,4 +1,4 @@
-"""A master and its replicas."""
+"""`ReplicationLab`: a master and its replicas, without automatic failover."""
 
 from __future__ import annotations
 
@@ -29,28 +29,28 @@ from redislab.worlds.base import CLIENT, NodeHandle, NodeSpec, check_span
 if TYPE_CHECKING:
     from redislab.benchmark import Result
 
-# How long a lab waits for its replicas to have the data when it begins.
+# How long a new lab waits for the replicas' initial sync.
 _SYNC_SECONDS = 30.0
-# How finely `write_for` spreads its writes.
+# The default interval between the write batches of `write_for`.
 _STEP_SECONDS = 0.1
 KEYS_MAX = 100_000_000
-# What a SET of `write_for` has besides its value, roughly.
+# The approximate size of a SET from `write_for`, excluding its value.
 _SET_OVERHEAD_BYTES = 40
 NO_MASTER = "No master is running, so writes fail. Restart or resume the master."
 
 
 @dataclass(frozen=True, slots=True)
 class Follower:
-    """A replica at one moment, also as its master sees it.
+    """The replication state of a replica, combined from its own INFO and its master's.
 
     Attributes:
         name: The name of the replica.
-        master: The name of the server that it follows, or its address if it is outside the lab.
-        link: "up" or "down", as the replica reports. Empty if it does not answer.
+        master: The name of its master, or the master's address if it is outside the lab.
+        link: "up" or "down", as the replica reports. Empty if it does not respond.
         offset: The bytes of the replication stream that it has processed.
         behind: The bytes that its master has written beyond that. None if the master is down.
-        lag: Seconds since the master heard from it. None if the master does not report it.
-        syncing: Whether the master is sending it the whole data set.
+        lag: Seconds since its last acknowledgment. None if the master does not report it.
+        syncing: Whether a full sync is in progress.
     """
 
     name: str
@@ -64,15 +64,15 @@ class Follower:
 
 @dataclass(frozen=True, slots=True)
 class ReplicationSnapshot:
-    """A lab with replicas at one moment.
+    """The state of a `ReplicationLab` at a point in time.
 
     Attributes:
-        time: Seconds since the lab began.
-        nodes: All servers, in the order in which they were started.
+        time: The lab time, in seconds.
+        nodes: All servers, in start order.
         master: The name of the master. Empty if there is none.
-        followers: The servers that report to be replicas.
-        cuts: Each cut that is not healed, as (from, to).
-        delays: Each delay that is not healed, as (a, b, seconds one way).
+        followers: The status of each server that reports being a replica.
+        cuts: The active cuts, as (from, to).
+        delays: The active delays, as (a, b, one-way seconds).
     """
 
     time: float
@@ -84,23 +84,23 @@ class ReplicationSnapshot:
 
     @property
     def in_sync(self) -> bool:
-        """Whether all other servers follow the master and have all of its data."""
+        """Whether all servers but one are connected replicas that have caught up."""
         return len(self.followers) == len(self.nodes) - 1 and all(
             each.link == "up" and each.behind == 0 for each in self.followers
         )
 
     @property
     def linked(self) -> bool:
-        """Whether all other servers have a working link to their master."""
+        """Whether all servers but one are replicas whose replication link is up."""
         return len(self.followers) == len(self.nodes) - 1 and all(
             each.link == "up" for each in self.followers
         )
 
     def node(self, name: Named) -> NodeSnapshot:
-        """A node by its name.
+        """Return the state of a node, given its name or handle.
 
         Raises:
-            KeyError: there is no such node.
+            KeyError: There is no such node.
         """
         for each in self.nodes:
             if each.name == str(name):
@@ -108,10 +108,10 @@ class ReplicationSnapshot:
         raise KeyError(str(name))
 
     def follower(self, name: Named) -> Follower:
-        """A replica by its name.
+        """Return the status of a replica, given its name or handle.
 
         Raises:
-            KeyError: there is no such node, or it is not a replica.
+            KeyError: There is no such node, or it is not a replica.
         """
         for each in self.followers:
             if each.name == str(name):
@@ -119,7 +119,7 @@ class ReplicationSnapshot:
         raise KeyError(str(name))
 
     def to_dict(self) -> dict[str, Any]:
-        """As plain data that turns into JSON."""
+        """Return the snapshot as JSON-serializable data."""
         return asdict(self)
 
 
@@ -127,24 +127,24 @@ class ReplicationLab(RecordedLab):
     """A master and its replicas, in any world.
 
     Each server is named after its port, such as `redis-6379`; the first one is the master. When the
-    lab has been made, the replicas have the master's data.
+    constructor returns, the replicas have completed their initial sync.
 
     Args:
         world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
             runs the real programs.
-        seed: The source of everything that is left to chance.
+        seed: The seed for all random choices.
         replicas: The number of replicas, 0 to 50.
-        config: Directives of redis.conf for every server, such as {"repl-backlog-size": "16kb"}.
-        chain: Makes each replica follow the one before it instead of the master.
-        real_servers: Which servers are real ones: True for all, False for none, or their places,
-            such as [0, 2]. Place 0 is the first master. None leaves it to the world.
-        sync: Waits until the replicas have the data. False returns at once.
-        options: Further arguments for the world; `redislab.labs.arguments.WorldOptions` lists them.
+        config: redis.conf directives for every server, such as {"repl-backlog-size": "16kb"}.
+        chain: Make each replica replicate from the previous one instead of the master.
+        real_servers: Which nodes run a real server: True for all, False for none, or their indexes,
+            such as [0, 2]. Index 0 is the first master. None uses the world's default.
+        sync: Wait for the initial sync. False returns immediately.
+        options: Options for the world; see `redislab.labs.arguments.WorldOptions`.
 
     Raises:
         ValueError: The world does not exist, or a number is out of range.
         ProgramMissingError: A real program is missing. The message names the package.
-        TimeoutError: The replicas did not get the data within 30 seconds.
+        TimeoutError: The replicas did not sync within 30 seconds.
     """
 
     kind = REPLICATION
@@ -163,9 +163,9 @@ class ReplicationLab(RecordedLab):
     ) -> None:
         arguments = {**locals(), **options}
         whole(replicas, "replicas", 0, NODES_MAX)
-        is_real(real_servers, 0)  # raises TypeError for what names no places
+        is_real(real_servers, 0)  # raises TypeError for an invalid selection
         directives = directives_of(config)
-        # Redis waits five seconds for more replicas to come before it sends them the data.
+        # By default, Redis delays a full sync by five seconds to wait for more replicas.
         directives.setdefault("repl-diskless-sync-delay", "0")
         password = directives.get("requirepass") or None
         if password is not None:
@@ -192,10 +192,10 @@ class ReplicationLab(RecordedLab):
 
     @property
     def master(self) -> NodeHandle:
-        """The master, as the servers report now.
+        """The current master, according to the servers themselves.
 
         Raises:
-            LookupError: No server that answers is a master.
+            LookupError: No responding server is a master.
         """
         name = self.snapshot().master
         if not name:
@@ -204,15 +204,15 @@ class ReplicationLab(RecordedLab):
 
     @property
     def replicas(self) -> list[NodeHandle]:
-        """The servers that are not the master, those that do not answer included."""
+        """All servers except the master, including unresponsive ones."""
         master = self.snapshot().master
         return [handle for name, handle in self.nodes.items() if name != master]
 
     def add_replica(self, of: Named | None = None) -> NodeHandle:
-        """Start one more replica.
+        """Start another replica and return its handle.
 
         Args:
-            of: The server that it follows. None means the master.
+            of: The server to replicate from. None means the master.
         """
         master = self.master if of is None else self.find(of)
         where = {"replicaof": f"{master.host} {master.port}"}
@@ -223,37 +223,37 @@ class ReplicationLab(RecordedLab):
         return handle
 
     def promote(self, node: Named) -> None:
-        """Make a replica a master, as `REPLICAOF NO ONE` does. The other servers get no notice."""
+        """Promote a replica with `REPLICAOF NO ONE`. The other servers are not reconfigured."""
         with self.doing("promote", self.find(node).name):
             self._control(node, "REPLICAOF", "NO", "ONE")
 
     def follow(self, node: Named, master: Named) -> None:
-        """Make a server follow a master, as `REPLICAOF` does."""
+        """Make a server a replica of another one with `REPLICAOF`."""
         handle = self.find(master)
         check_following(self, node, handle)
         with self.doing("follow", self.find(node).name, b=handle.name):
             self._control(node, "REPLICAOF", handle.host, str(handle.port))
 
     def _control(self, node: Named, *words: str) -> None:
-        """Send a node a command from where no fault of the scenario is in the way."""
+        """Send a command from the observer host, which injected faults do not affect."""
         client: Any = self._observer(self.find(node).name)
         client.execute_command(*words)
 
     # -- clients ---------------------------------------------------------------------------------
 
     def client(self, node: Named | None = None, *, at: str = CLIENT, **options: Any) -> redis.Redis:
-        """A blocking client of a server, from redis-py.
+        """Return a blocking redis-py client for a server.
 
         Args:
-            node: The server. None means the present master; the client stays with it.
-            at: The host that the client lives on.
+            node: The server. None means the current master; the client does not follow failovers.
+            at: The host that the client runs on.
             options: Arguments for `redis.Redis`, such as `decode_responses=True`.
         """
         server = self.master if node is None else node
         return self._heard(super().client(server, at=at, **options), server, at)
 
     def router(self, **options: Any) -> Router:
-        """A client that writes to the master, and reads from the replicas in turn."""
+        """Return a client that writes to the master and reads from the replicas, round-robin."""
         master, replicas = self.master, self.replicas
         return Router(
             self.client(master, **options), [self.client(each, **options) for each in replicas]
@@ -269,13 +269,13 @@ class ReplicationLab(RecordedLab):
         step: float = _STEP_SECONDS,
         on_step: Callable[[], object] | None = None,
     ) -> int:
-        """Let time pass while a client writes to the master at a steady rate.
+        """Run the lab while a client writes to the master at a steady rate.
 
         Args:
-            seconds: How long, on the lab's clock.
-            bytes_per_second: The size of the SET commands in the replication stream, per second.
+            seconds: The duration, in lab time.
+            bytes_per_second: The rate at which the SET commands grow the replication stream.
             value_bytes: The size of each value.
-            keys: The number of keys. They are written in turn: `key:00000000` and so on.
+            keys: The number of keys. They are written round-robin: `key:00000000` and so on.
             step: Seconds between two batches of writes.
             on_step: A function to call after each batch.
 
@@ -283,7 +283,7 @@ class ReplicationLab(RecordedLab):
             The number of commands that were sent.
 
         Raises:
-            redis.ConnectionError: The master does not answer.
+            redis.ConnectionError: The master does not respond.
             LookupError: There is no master.
         """
         running = self._running_for(seconds)
@@ -317,7 +317,7 @@ class ReplicationLab(RecordedLab):
         master = str(self.master)
         if master not in self._writers:
             self._writers[master] = self.client(master)
-        # Digits in no order: a data set of them cannot be compressed to nothing.
+        # Random digits keep the data set from compressing to almost nothing.
         digits = Random(f"values/{self.seed}").getrandbits(4 * value_bytes)
         value = f"{digits:0{value_bytes}x}".encode()
         each = len(bulks((b"SET", b"key:%08d" % 0, value)))
@@ -338,7 +338,7 @@ class ReplicationLab(RecordedLab):
         return self._written - before
 
     def measure_together(self, loads: Mapping[Named, Mapping[str, Any]]) -> dict[str, Result]:
-        """Load several servers at the same time, and return the result of each by its name.
+        """Benchmark several servers concurrently, and return the results by server name.
 
         Args:
             loads: The arguments of `measure` for each server, such as {"redis-6379": {"test":
@@ -368,13 +368,13 @@ class ReplicationLab(RecordedLab):
     # -- faults ----------------------------------------------------------------------------------
 
     def repair(self, timeout: float = _SYNC_SECONDS) -> None:
-        """Heal all links, start or resume all servers, and wait until the replicas follow.
+        """Heal all links, restart or resume all servers, and wait until the replicas reconnect.
 
         Args:
             timeout: Seconds after which to give up.
 
         Raises:
-            TimeoutError: The replicas did not follow in time.
+            TimeoutError: The replicas did not reconnect in time.
         """
         check_duration(timeout, "timeout")
         self.heal()
@@ -389,7 +389,7 @@ class ReplicationLab(RecordedLab):
     # -- what can be seen ------------------------------------------------------------------------
 
     def snapshot(self) -> ReplicationSnapshot:
-        """What the servers report now. One that does not answer is not `up`."""
+        """Return the current state of the servers. `up` is false for an unresponsive one."""
         nodes = tuple(self._snapshot_of(handle) for handle in self.nodes.values())
         by_address = {(each.host, each.port): each for each in nodes}
         followers = tuple(follower(each, by_address) for each in nodes if each.role == "slave")
@@ -404,7 +404,7 @@ class ReplicationLab(RecordedLab):
 
 
 def follower(node: NodeSnapshot, by_address: Mapping[tuple[str, int], NodeSnapshot]) -> Follower:
-    """What a replica says of itself, and what the nodes at these addresses know of it."""
+    """Build a replica's status from its INFO and that of its master in `by_address`."""
     info = node.info
     where = (str(info.get("master_host")), int(info.get("master_port", 0)))
     master = by_address.get(where)
@@ -428,7 +428,7 @@ def follower(node: NodeSnapshot, by_address: Mapping[tuple[str, int], NodeSnapsh
 
 
 def _master_of(nodes: tuple[NodeSnapshot, ...], followers: tuple[Follower, ...]) -> str:
-    """The master that most nodes follow; the first one where they are as many."""
+    """Return the master with the most replicas; the first one wins a tie."""
     masters = [each.name for each in nodes if each.role == "master"]
     following = [each.master for each in followers]
     return max(masters, key=following.count, default="")

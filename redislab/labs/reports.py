@@ -1,4 +1,4 @@
-"""What `redislab benchmark` prints for a node of a lab."""
+"""Run `redislab benchmark` against a lab node and return its output."""
 
 from __future__ import annotations
 
@@ -17,16 +17,16 @@ if TYPE_CHECKING:
 
 
 def report(lab: Lab, node: str, words: Sequence[str], password: str | None) -> str:
-    """Run the benchmark: in "sim" in virtual time, elsewhere in a process of its own.
+    """Run the benchmark and return its output: in virtual time in "sim", else in a subprocess.
 
     Args:
-        lab: whose node it is.
-        node: its name.
-        words: the options of the command line.
-        password: of the node.
+        lab: The lab that has the node.
+        node: The name of the node.
+        args: The command-line arguments.
+        password: The node's password.
 
     Raises:
-        RuntimeError: the benchmark could not run; the message is what it said.
+        RuntimeError: The benchmark failed. The message is its error output.
     """
     host, port = lab.place.direct(node)
     words = ["-h", host, "-p", str(port), *words]
@@ -46,7 +46,7 @@ def _virtual(lab: Lab, node: str, words: Sequence[str], password: str | None) ->
 
     config = None
     made = lab.client(node, decode_responses=True, password=password)
-    # A proxy hangs up on such a question, and the benchmark goes on without.
+    # A proxy closes the connection on CONFIG GET; the report then omits the configuration.
     with made as client, suppress(redis.ConnectionError):
         told = client.config_get("save", "appendonly")
         config = ServerConfig(told["save"], told["appendonly"])

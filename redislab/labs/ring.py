@@ -1,4 +1,4 @@
-"""Shards, and proxies before them that put each key on one, in any world."""
+"""`RingLab`: Redis shards behind twemproxy-style proxies that route each key by its hash."""
 
 from __future__ import annotations
 
@@ -27,17 +27,17 @@ from redislab.labs.scenarios.kinds import RING
 from redislab.ring.servers import Server
 from redislab.worlds.base import NodeHandle, NodeSpec
 
-# A shard that is removed has so long until nobody waits for it, and as long until it has ended; and
-# how often that is looked at.
+# A removed shard gets this long to drain, and as long again to shut down. The second value is the
+# polling interval.
 _RETIRE_SECONDS = 1.0
 _RETIRE_STEP_SECONDS = 0.01
 
 
 class RingLab(ProxyLab):
-    """Redis servers as shards, and proxies that give each key to one of them, in any world.
+    """Redis shards behind proxies that route each key to one of them, in any world.
 
-    The shards are named `redis-1`, `redis-2`, and so on, the proxies `proxy-1`, `proxy-2`, and so
-    on. The proxies hash the names of the shards, so a key has the same shard in every world.
+    The shards are named `redis-1`, `redis-2`, and so on, and the proxies `proxy-1`, `proxy-2`, and
+    so on. The proxies hash the shard names, so a key maps to the same shard in every world.
 
         with RingLab(shards=3) as lab:
             lab.client().set("user:7", "x")  # through the first proxy
@@ -46,35 +46,35 @@ class RingLab(ProxyLab):
     Args:
         shards: The number of shards, 1 to 50.
         proxies: The number of proxies, 1 to 50. All have the same configuration.
-        distribution: The rule that gives a hash to a shard: "ketama", "modula" or "random".
+        distribution: How a hash is mapped to a shard: "ketama", "modula" or "random".
         hash: The hash function for keys, by its name in nutcracker.
-        hash_tag: Two characters such as "{}". Of a key that contains both, only the part between
-            them is hashed.
-        weights: The weight of each shard, in order. Without weights, each shard has 1.
-        auto_eject: Leaves a failing shard out for a while. The others then get its keys.
-        server_failure_limit: The number of failures in a row after which a shard is left out.
-        server_retry_timeout_ms: Milliseconds for which a shard is left out.
+        hash_tag: Two characters such as "{}". If a key contains both, only the part between them is
+            hashed.
+        weights: The weight of each shard, in order. The default is 1 for each.
+        auto_eject: Temporarily eject a failing shard, so that its keys go to the others.
+        server_failure_limit: The number of consecutive failures after which a shard is ejected.
+        server_retry_timeout_ms: Milliseconds for which a shard stays ejected.
         timeout_ms: Milliseconds that a shard may take to reply. None sets no limit.
-        password: The password of the shards and the proxies. The lab's clients know it.
-        config: Directives of redis.conf for every shard.
-        proxy_config: Further lines for the pool in nutcracker.yml, and options of the proxy as in
+        password: The password of the shards and proxies. The lab's clients use it automatically.
+        config: redis.conf directives for every shard.
+        proxy_config: Additional pool settings for nutcracker.yml, and the proxy options listed in
             `redislab.worlds.proxies.OPTIONS`.
-        named: Gives the shards their names in the proxies' files. With False, the proxies hash
-            addresses, as is usual, so the shard of a key depends on them.
+        named: Give the shards names in the proxy configuration. With False, the proxies hash
+            addresses, as is common, so a key's shard depends on the addresses.
         world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
             runs the real programs.
-        seed: The source of everything that is left to chance.
-        real_servers: Which shards are real servers: True for all, False for none, or their places,
-            such as [0, 2]. None leaves it to the world.
-        real_proxies: Which proxies are real nutcrackers, in the same way.
-        relayed: Lets faults be put between two nodes. In "live" and "redis", the nodes' messages
-            then pass a relay, which takes some time; use False to measure. `kill`, `pause` and
+        seed: The seed for all random choices.
+        real_servers: Which shards run a real server: True for all, False for none, or their
+            indexes, such as [0, 2]. None uses the world's default.
+        real_proxies: Which proxies run a real nutcracker, in the same format.
+        relayed: Allow fault injection between nodes. In "live" and "redis", their traffic then goes
+            through a relay, which adds latency; use False for benchmarks. `kill`, `pause` and
             `restart` work without a relay, and so do faults between a client and a node.
-        options: Further arguments for the world; `redislab.labs.arguments.WorldOptions` lists them.
+        options: Options for the world; see `redislab.labs.arguments.WorldOptions`.
 
     Raises:
         ValueError: The world does not exist, or a number or a name is not valid.
-        WorldError: nutcracker refuses `proxy_config`. The message has its words.
+        WorldError: nutcracker rejects `proxy_config`. The message contains its error.
         ProgramMissingError: A real program is missing. The message names the package.
     """
 
@@ -86,7 +86,7 @@ class RingLab(ProxyLab):
         shards: int = 3,
         proxies: int = 1,
         distribution: DistributionName = "ketama",
-        hash: HashName = "fnv1a_64",  # noqa: A002 - as nutcracker's file calls it
+        hash: HashName = "fnv1a_64",  # noqa: A002 - the name in nutcracker.yml
         hash_tag: str = "",
         weights: Sequence[int] = (),
         auto_eject: bool = True,
@@ -156,24 +156,24 @@ class RingLab(ProxyLab):
         return self._pool
 
     def owner(self, key: str | bytes) -> NodeHandle:
-        """The shard that has a key as long as all shards are in use."""
+        """Return the shard that owns a key while no shard is ejected."""
         return self.nodes[self.shard_of(key)]
 
     # -- another pool ----------------------------------------------------------------------------
 
     def reload(self, **changes: Unpack[Changes]) -> None:
-        """Change the configuration of the proxies with clients connected: all of it or nothing.
+        """Change the proxy configuration at run time. Either all changes apply or none.
 
-        Our proxies keep their clients. nutcracker 0.5 has to be restarted, so its clients lose
-        their connections and the requests under way.
+        redislab proxies keep their client connections. nutcracker 0.5 has to restart, so its
+        clients lose their connections and any requests in flight.
 
         Args:
-            changes: New values for arguments of `RingLab`. `weights` is by name here: {"redis-1":
-                2}.
+            changes: New values for arguments of `RingLab`. Here, `weights` is a mapping by shard
+                name: {"redis-1": 2}.
 
         Raises:
             ValueError: A name or a number is not valid.
-            WorldError: nutcracker refuses the configuration. The message has its words.
+            WorldError: nutcracker rejects the configuration. The message contains its error.
         """
         told = dict(changes)
         weights = cast("Mapping[str, int]", told.pop("weights", {}))
@@ -196,10 +196,10 @@ class RingLab(ProxyLab):
             self._reload(replace(self._pool, servers=servers, **cast("Any", told)), said)
 
     def add_shard(self, weight: int = 1) -> NodeHandle:
-        """Start one more shard, and add it to the proxies' configuration.
+        """Start another shard, add it to the proxy configuration, and return its handle.
 
-        No data moves. A key that belongs to the new shard stays on its old one, where no client
-        looks for it. With ketama and equal weights, all other keys keep their shards.
+        No data is migrated: a key that maps to the new shard stays on its old one, where clients no
+        longer find it. With ketama and equal weights, all other keys keep their shards.
 
         Args:
             weight: The weight of the new shard, 1 or more.
@@ -216,12 +216,12 @@ class RingLab(ProxyLab):
         return self.nodes[name]
 
     def remove_shard(self, shard: Named) -> None:
-        """Remove a shard from the proxies' configuration, and stop it. Its data is lost.
+        """Remove a shard from the proxy configuration, and stop it. Its data is lost.
 
-        The shard stops when no request waits for it any more.
+        The shard stops once its pending requests have drained.
 
         Raises:
-            ValueError: The pool has no such shard, or no other one.
+            ValueError: The pool has no such shard, or it is the last one.
         """
         name = str(shard)
         servers = dict(self._pool.servers)
@@ -236,7 +236,7 @@ class RingLab(ProxyLab):
     # -- what can be seen ------------------------------------------------------------------------
 
     def snapshot(self) -> RingSnapshot:
-        """What shards and proxies report now. One that does not answer is not `up`."""
+        """Return the current state of shards and proxies. `up` is false for an unresponsive one."""
         with self.looking("look"):
             proxies = self.ask()
             return RingSnapshot(
@@ -253,7 +253,7 @@ class RingLab(ProxyLab):
     # -- inside ----------------------------------------------------------------------------------
 
     def _shard(self, start: Callable[[NodeSpec], NodeHandle], weight: int) -> tuple[str, Server]:
-        """Start one more shard; its name, and what the proxies are told of it."""
+        """Start another shard, and return its name and its entry for the proxy configuration."""
         number = next(self._numbers)
         real = is_real(self._real_servers, number - 1)
         node = start(NodeSpec(f"redis-{number}", self._directives, real=real))
@@ -271,10 +271,10 @@ class RingLab(ProxyLab):
         self._ejections.retry_s = pool.server_retry_timeout_ms / 1000
 
     def _retire(self, name: str) -> None:
-        """Stop a server as soon as no proxy waits for it."""
+        """Stop a server as soon as the proxies have disconnected from it."""
         ends = self.now + _RETIRE_SECONDS
         while self.now < ends and (info := self._ask(name)) is not None:
-            if info["connected_clients"] <= 1:  # who asks
+            if info["connected_clients"] <= 1:  # the lab's own connection
                 break
             self.run_for(_RETIRE_STEP_SECONDS)
         ends = self.now + _RETIRE_SECONDS

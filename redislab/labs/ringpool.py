@@ -1,7 +1,8 @@
-"""What the proxies of a lab are told: one pool, the same for all, which can be changed.
+"""The server pool configuration that all proxies of a lab share.
 
-It is plain data. `lines` is what stands in their files, and `placement` the rule that follows from
-it; neither asks anybody, so that a lab knows where a key goes as the proxies know it.
+It is plain data. `directives` returns the contents of the configuration file, and `placement` the
+resulting key-to-shard mapping. Neither does any I/O, so a lab can compute a key's shard exactly as
+the proxies do.
 """
 
 from __future__ import annotations
@@ -17,7 +18,7 @@ from redislab.ring.servers import Server
 
 
 class Changes(TypedDict, total=False):
-    """What of a pool can be changed while its proxies run; see `RingLab` for what each is."""
+    """The pool settings that can change while the proxies run; see `RingLab` for their meaning."""
 
     distribution: DistributionName
     hash: HashName
@@ -32,17 +33,17 @@ class Changes(TypedDict, total=False):
 
 @dataclass(frozen=True, slots=True)
 class PoolSetup:
-    """One pool.
+    """The configuration of a proxy's server pool.
 
     Attributes:
-        servers: by the names of the shards in the lab, in the order in which they came.
-        distribution, hash, hash_tag: how a key becomes one of them.
-        auto_eject: whether one that fails is left out for a while.
-        server_failure_limit: after so many failures in a row.
-        server_retry_timeout_ms: for so long.
-        timeout_ms: how long a reply may take; None is for ever.
-        password: of clients and servers; None is none.
-        proxy_config: further lines, and the options of `worlds.proxies.OPTIONS`.
+        servers: The servers by shard name, in the order in which they were added.
+        distribution, hash, hash_tag: How a key is mapped to a server.
+        auto_eject: Whether a failing server is temporarily ejected.
+        server_failure_limit: The number of consecutive failures that triggers an ejection.
+        server_retry_timeout_ms: The duration of an ejection.
+        timeout_ms: The time that a reply may take. None sets no limit.
+        password: The password for clients and servers, or None.
+        proxy_config: Additional pool settings, and the options in `worlds.proxies.OPTIONS`.
     """
 
     servers: Mapping[str, Server] = field(default_factory=dict)
@@ -57,7 +58,7 @@ class PoolSetup:
     proxy_config: Mapping[str, Any] = field(default_factory=dict)
 
     def lines(self) -> dict[str, str | tuple[str, ...]]:
-        """As a spec of a proxy has it; what is empty is left out."""
+        """Return the settings for a proxy's `NodeSpec`, omitting empty values."""
         told: dict[str, Any] = {
             "hash": self.hash,
             "distribution": self.distribution,
@@ -74,14 +75,14 @@ class PoolSetup:
         return {name: value for name, value in told.items() if value != ""}
 
     def placement(self, chance: Random) -> Placement:
-        """Which server has a key while none is ejected.
+        """Return the key-to-server mapping that applies while no server is ejected.
 
         Args:
-            chance: what "random" draws from.
+            rng: The random source for the "random" distribution.
 
         Raises:
-            ValueError: there is no such hash or distribution, the hash tag is not two characters,
-                or there is no server.
+            ValueError: The hash or distribution is unknown, the hash tag is not two characters, or
+                there are no servers.
         """
         return Placement(
             list(self.servers.values()),
@@ -93,7 +94,7 @@ class PoolSetup:
 
 
 def check_weight(weight: int) -> int:
-    """A shard's weight; raises ValueError for what is none."""
+    """Return a shard weight unchanged; raise ValueError unless it is a positive integer."""
     if not isinstance(weight, int) or weight < 1:
         raise ValueError(f"a weight is a whole number from 1 on, not {weight!r}")
     return weight

@@ -1,6 +1,6 @@
-"""What labs with proxies have in common: clients that go through them, and what the proxies tell.
+"""`ProxyLab`: the base class of labs with proxies, with clients, loads and proxy statistics.
 
-`ring.py` puts proxies before single servers, `stack.py` before masters with replicas.
+`ring.py` puts proxies in front of single servers, and `stack.py` in front of replicated masters.
 """
 
 from __future__ import annotations
@@ -39,25 +39,25 @@ if TYPE_CHECKING:
     from redislab.benchmark import Result
     from redislab.ring.placement import Explanation, Placement
 
-# A client that waits longer than this for a proxy has been forgotten by it.
+# A reply that takes a proxy longer than this is assumed to be lost.
 CLIENT_TIMEOUT_SECONDS = 1.0
-# How often a lab looks at statistics while it lets time pass: they tell the last ejection only.
+# How often a running lab polls the statistics, which show only the latest ejection.
 _LOOK_SECONDS = 0.25
-# What was told so lately need not be asked for again.
+# Statistics younger than this are not fetched again.
 _FRESH_SECONDS = 0.05
 
 
 class ProxyLab(RecordedLab):
-    """Proxies before shards.
+    """A lab with proxies in front of shards.
 
     Args:
-        arguments: of the lab; see `RecordedLab`.
-        password: of shards and proxies.
-        retry_ms: for how long a failing shard is left out, in milliseconds.
-        options: of the world.
+        arguments: The lab's constructor arguments; see `RecordedLab`.
+        password: The password of the shards and proxies.
+        retry_ms: Milliseconds for which a failing shard stays ejected.
+        options: Options for the world.
 
     Attributes:
-        placement: where the proxies put each key while no shard is left out.
+        placement: The proxies' key-to-shard mapping while no shard is ejected.
     """
 
     placement: Placement
@@ -74,7 +74,7 @@ class ProxyLab(RecordedLab):
         self._loads: list[Load] = []
         self._ejections = Ejections(retry_ms / 1000)
         self._looked_at = -_FRESH_SECONDS
-        # The names of the shards by what a proxy calls them.
+        # Shard names by the label that the proxies use for them.
         self._labels: dict[str, str] = {}
 
     # -- who is who ------------------------------------------------------------------------------
@@ -85,21 +85,22 @@ class ProxyLab(RecordedLab):
         return [handle for name, handle in self.nodes.items() if _is_proxy(name)]
 
     def shard_of(self, key: str | bytes) -> str:
-        """The name of the shard that has a key as long as all shards are in use."""
+        """Return the name of the shard that owns a key while no shard is ejected."""
         return self._labels[text_of(self.placement.owner(encoded(key)).label)]
 
     def explain(self, key: str | bytes) -> Explanation:
-        """How a key finds its shard: what is hashed, the hash, and the point on the circle."""
+        """Explain how a key maps to its shard: the hashed part, the hash, and the ring point."""
         return self.placement.explain(encoded(key))
 
     # -- clients ---------------------------------------------------------------------------------
 
     def client(self, node: Named | None = None, *, at: str = CLIENT, **options: Any) -> redis.Redis:
-        """A blocking client from redis-py.
+        """Return a blocking redis-py client.
 
         Args:
-            node: The proxy or shard to talk to. None means the first proxy.
-            at: The host that the client lives on.
+            node: The proxy or shard to connect to. None means the first proxy, or the virtual IP in
+                a `StackLab`.
+            at: The host that the client runs on.
             options: Arguments for `redis.Redis`. `socket_timeout` is 1 second by default.
         """
         name = self._reached(node, at, options)
@@ -108,12 +109,12 @@ class ProxyLab(RecordedLab):
     def async_client(
         self, node: Named | None = None, *, at: str = CLIENT, **options: Any
     ) -> redis.asyncio.Redis:
-        """An asyncio client from redis-py; otherwise like `client`."""
+        """Return an asyncio redis-py client; the arguments are those of `client`."""
         name = self._reached(node, at, options)
         return self._world.async_client(name, at, **options)
 
     def shard_client(self, shard: Named, *, at: str = CLIENT, **options: Any) -> redis.Redis:
-        """A blocking client that talks to a shard directly."""
+        """Return a blocking client that connects directly to a shard, bypassing the proxies."""
         return self.client(shard, at=at, **options)
 
     def load(
@@ -128,16 +129,16 @@ class ProxyLab(RecordedLab):
         at: str = CLIENT,
         **options: Any,
     ) -> Load:
-        """Start a client that sends requests through a proxy, and records what became of each.
+        """Start a client that sends requests through a proxy and records the outcome of each.
 
         Args:
-            kind: "set" writes. "get" reads. "cache" reads, and writes what it does not find.
+            kind: "set" writes. "get" reads. "cache" reads, and writes the key on a miss.
             rate: Requests per second.
             keys: The keys, or their number. None uses a new key for each request.
-            zipf: How uneven the requests are: the n-th key gets 1/n**zipf as many as the first.
-            clients: The number of connections. Each has one request at a time.
-            proxy: The proxy. None means what `client` uses.
-            at: The host that the client lives on.
+            zipf: The Zipf exponent: the n-th key gets 1/n**zipf as many requests as the first.
+            clients: The number of connections. Each has one request in flight at a time.
+            proxy: The proxy. None uses the same default as `client`.
+            at: The host that the client runs on.
             options: Arguments for redis-py.
 
         Raises:
@@ -179,18 +180,18 @@ class ProxyLab(RecordedLab):
         return list(self._loads)
 
     def writer_of(self, name: str) -> Load:
-        """A client that `load` or `writer` has started, by its name. Raises KeyError."""
+        """Return a client started by `load` or `writer`, by name; raise KeyError if unknown."""
         loads = {load.name: load for load in self._loads}
         if name not in loads:
             raise KeyError(f"there is no client {name!r}, only {', '.join(loads) or 'none'}")
         return loads[name]
 
     def stop_load(self, name: str) -> None:
-        """Stop such a client by its name. Raises KeyError if there is none."""
+        """Stop a client started by `load` or `writer`, by name; raise KeyError if unknown."""
         self.writer_of(name).stop()
 
     def no_retry(self) -> AsyncRetry:
-        """What makes a client of redis-py try nothing again."""
+        """Return a redis-py asyncio retry policy that never retries."""
         return AsyncRetry(NoBackoff(), 0)
 
     # -- what it costs ---------------------------------------------------------------------------
@@ -201,12 +202,12 @@ class ProxyLab(RecordedLab):
         node: Named | None = None,
         **options: Any,
     ) -> Result:
-        """Load a node, and return the result; see `Lab.measure`. None means the first proxy.
+        """Benchmark a node, by default the first proxy; see `Lab.measure`.
 
-        Make the lab with `relayed=False` for this, or relays between proxy and shards cost time.
+        Create the lab with `relayed=False` for this, or the relays to the shards add latency.
 
         Raises:
-            ValueError: A proxy refuses this command. The message says why.
+            ValueError: The proxy does not support this command. The message says why.
         """
         from redislab.benchmark import settings_for
 
@@ -217,23 +218,23 @@ class ProxyLab(RecordedLab):
         return super().measure(test, name, **options)
 
     def benchmark(self, *words: str, node: Named | None = None) -> str:
-        """What `redislab benchmark` prints for a node. None means the first proxy."""
+        """Run `redislab benchmark` and return its output. The default node is the first proxy."""
         return super().benchmark(*words, node=self._asked(node))
 
     def cli(self, command: str, node: Named | None = None, *, password: str | None = None) -> str:
-        """What redis-cli prints for a command. None means the first proxy."""
+        """Run a command and return redis-cli's output. The default node is the first proxy."""
         return super().cli(command, self._asked(node), password=password)
 
     # -- what can be done to nodes ---------------------------------------------------------------
 
     def kill(self, node: Named | None = None) -> None:
-        """Kill a node, as `kill -9` does. Its process is gone at once; its files stay."""
+        """Kill a node, like `kill -9`. The process ends immediately; its files remain."""
         name = self._one(node)
         super().kill(name)
         self._ejections.forgotten(name, self.now)
 
     def restart(self, node: Named | None = None, *, wipe: bool = False) -> None:
-        """Start a node again; see `Lab.restart`. A proxy then uses all shards again."""
+        """Restart a node; see `Lab.restart`. A restarted proxy forgets its ejections."""
         name = self._one(node)
         self._ejections.forgotten(name, self.now)
         super().restart(name, wipe=wipe)
@@ -241,10 +242,10 @@ class ProxyLab(RecordedLab):
     # -- what can be seen ------------------------------------------------------------------------
 
     def stats(self, proxy: Named | None = None) -> dict[str, Any]:
-        """The statistics of a proxy. None means the first one.
+        """Return the statistics of a proxy. None means the first one.
 
         Raises:
-            OSError: The proxy does not answer.
+            OSError: The proxy does not respond.
             ValueError: The node is not a proxy.
         """
         handle = self.find(self._asked(proxy))
@@ -256,7 +257,7 @@ class ProxyLab(RecordedLab):
         return told
 
     def ask(self) -> tuple[ProxyState, ...]:
-        """What the proxies report now, without the shards."""
+        """Return the current state of the proxies, without querying the shards."""
         with self.looking("ask"):
             proxies = tuple(self._proxy_state(handle) for handle in self.proxies)
         self._ejections.take(proxies)
@@ -265,18 +266,18 @@ class ProxyLab(RecordedLab):
 
     @property
     def events(self) -> EventTable:
-        """What happened so far, in order: faults, and when a shard was left out."""
+        """The injected faults and the shard ejections, in time order."""
         if not self.closed and self.now - self._looked_at > _FRESH_SECONDS:
             self.ask()
         found = [*self.journal.events, *self.told()]
         return EventTable(sorted(found, key=lambda event: event.time))
 
     def told(self) -> list[Event]:
-        """When shards were left out, as far as the statistics have been read."""
+        """Return the ejection and return events known from the proxy statistics read so far."""
         return self._ejections.events(self.now)
 
     def run_for(self, seconds: float) -> None:
-        """Let time pass; see `Lab.run_for`."""
+        """Run the lab for a number of seconds, polling for ejections; see `Lab.run_for`."""
         with self._running_for(seconds):
             ends = self.now + seconds
             while self._ejects and seconds > _LOOK_SECONDS:
@@ -286,7 +287,7 @@ class ProxyLab(RecordedLab):
             super().run_for(max(0.0, seconds))
 
     def run_until(self, moment: float) -> None:
-        """Let time pass until the lab's clock shows a moment; see `Lab.run_until`."""
+        """Run the lab until a given lab time, polling for ejections; see `Lab.run_until`."""
         with self._running_until(moment):
             while self._ejects and moment - self.now > _LOOK_SECONDS:
                 super().run_for(_LOOK_SECONDS)
@@ -294,19 +295,19 @@ class ProxyLab(RecordedLab):
             super().run_until(moment)
 
     def scenario(self) -> Scenario:
-        """How it was made, and what was done to it so far; see `RecordedLab.scenario`."""
+        """Return the lab's arguments and actions so far; see `RecordedLab.scenario`."""
         if (
             self.world == "sim"
             and not self.closed
             and not any(each.do in LOOKS for each in self.actions)
         ):
-            self.ask()  # a scenario without looks is one that somebody has written by hand
+            self.ask()  # replay treats a scenario without polls as handwritten
         return super().scenario()
 
     # -- inside ----------------------------------------------------------------------------------
 
     def _reached(self, node: Named | None, at: str, options: dict[str, Any]) -> str:
-        """The name of the node that a client on a host is for; puts in options."""
+        """Resolve a new client's target, register its host, and add defaults to `options`."""
         name = self._front if node is None or str(node) == self._front else self.find(node).name
         self.settle_at(at)
         options.setdefault("password", self._password)
@@ -319,16 +320,16 @@ class ProxyLab(RecordedLab):
 
     @property
     def _ejects(self) -> bool:
-        """Whether proxies leave out shards that fail, so that the statistics must be read often."""
+        """Whether the proxies eject failing shards, which requires polling their statistics."""
         return True
 
     @property
     def _front(self) -> str:
-        """The name of what clients connect to."""
+        """The name of the node or address that clients connect to by default."""
         return self.proxies[0].name
 
     def _asked(self, node: Named | None) -> str:
-        """The name of a node; the first proxy for None."""
+        """Return the name of a node, or of the first proxy if `node` is None."""
         return (self.proxies[0] if node is None else self.find(node)).name
 
     def _proxy_state(self, handle: NodeHandle) -> ProxyState:
@@ -354,5 +355,5 @@ def _is_proxy(name: str) -> bool:
 
 
 def text_of(label: bytes) -> str:
-    """What a proxy calls a server."""
+    """Decode the label that a proxy uses for a server."""
     return label.decode("utf-8", "replace")

@@ -1,8 +1,8 @@
-"""What a lab knows of its proxies and shards at one moment: plain data, read off what they tell.
+"""Snapshots of proxies and shards, built from INFO and the proxy statistics.
 
-A proxy tells its statistics as JSON on a port of its own. They say how much went to which server
-and when it was ejected last, but not whether it is so now: that follows from how long ago it was
-and `server_retry_timeout`, as it does for the proxy itself.
+A proxy serves its statistics as JSON on a separate port. They include the traffic per server and
+the time of its last ejection, but not whether it is still ejected. That is derived from the elapsed
+time and `server_retry_timeout`, as in the proxy itself.
 """
 
 from __future__ import annotations
@@ -20,20 +20,20 @@ _SECOND_US = 1e6
 
 @dataclass(frozen=True, slots=True)
 class ServerStats:
-    """What a proxy says of one of its servers since it was started.
+    """A proxy's counters for one of its servers, since the proxy started.
 
     Attributes:
-        name: the shard's name in the lab.
-        requests: how many were sent to it.
-        responses: how many it answered.
-        errors: how many connections to it ended by an error.
-        timeouts: how many because an answer took longer than `timeout`.
-        ends: how many because the server hung up.
-        connections: how many there are now.
-        waiting: requests that are not sent to it yet.
-        under_way: requests that were sent and not answered yet.
-        ejected_at: when it was ejected last, in seconds of the lab's clock; None if it never was.
-        ejected: whether it is so now, as far as follows from that.
+        name: The shard's name in the lab.
+        requests: The number of requests sent to it.
+        responses: The number of responses received.
+        errors: The number of connections that ended with an error.
+        timeouts: The number of connections closed because a reply exceeded `timeout`.
+        ends: The number of connections that the server closed (EOF).
+        connections: The number of open connections.
+        waiting: The number of queued requests that have not been sent yet.
+        under_way: The number of requests in flight.
+        ejected_at: The lab time of its last ejection, in seconds; None if it was never ejected.
+        ejected: Whether it is still ejected, as derived from that time.
     """
 
     name: str
@@ -50,25 +50,25 @@ class ServerStats:
 
     @property
     def failures(self) -> int:
-        """How many connections ended, whatever ended them."""
+        """The number of connections that ended by an error, a timeout or EOF."""
         return self.errors + self.timeouts + self.ends
 
 
 @dataclass(frozen=True, slots=True)
 class ProxyState:
-    """One proxy at one moment.
+    """The state of a proxy at a point in time.
 
     Attributes:
-        name: its name in the lab.
-        host: its address.
-        port: its port.
-        up: whether it told its statistics.
-        state: what the lab did to it: "running", "paused", "killed" ...
-        clients: connections of clients that it has.
-        ejections: how often it has ejected a server since it was started.
-        forward_errors: requests that it could not pass on, and answered with an error itself.
-        fragments: requests that came of splitting others; nutcracker 0.5 counts none.
-        servers: what it says of its servers.
+        name: The proxy's name in the lab.
+        host: Its IP address.
+        port: Its port.
+        up: Whether it returned its statistics.
+        state: Its process state: "running", "paused", "killed" and so on.
+        clients: The number of client connections.
+        ejections: The number of ejections since it started.
+        forward_errors: The number of requests that it could not forward and answered with an error.
+        fragments: The number of fragments of split requests. nutcracker 0.5 does not count them.
+        servers: Its counters for each server.
     """
 
     name: str
@@ -83,26 +83,26 @@ class ProxyState:
     servers: tuple[ServerStats, ...] = ()
 
     def server(self, name: object) -> ServerStats:
-        """What it says of a shard; raises KeyError for one that it does not know."""
+        """Return the proxy's counters for a shard; raise KeyError if it is unknown."""
         return _named(self.servers, name)
 
 
 @dataclass(frozen=True, slots=True)
 class ShardState:
-    """One shard at one moment; the numbers of requests are those of all proxies together.
+    """The state of a shard at a point in time. Request counts are summed over all proxies.
 
     Attributes:
-        name: its name in the lab.
-        host: its address.
-        port: its port.
-        up: whether it answered the lab.
-        state: what the lab did to it.
-        weight: its weight.
-        keys: how many it has; 0 if it does not answer.
-        ejected: the proxies that leave it out now.
-        requests: how many were sent to it.
-        responses: how many it answered.
-        failures: how many connections to it ended, whatever ended them.
+        name: The shard's name in the lab.
+        host: Its IP address.
+        port: Its port.
+        up: Whether it responded to the lab.
+        state: Its process state.
+        weight: Its weight in the pool.
+        keys: The number of keys; 0 if it does not respond.
+        ejected: The proxies that currently have it ejected.
+        requests: The number of requests sent to it.
+        responses: The number of responses received from it.
+        failures: The number of connections to it that ended by an error, a timeout or EOF.
     """
 
     name: str
@@ -120,14 +120,14 @@ class ShardState:
 
 @dataclass(frozen=True, slots=True)
 class RingSnapshot:
-    """A lab with proxies at one moment.
+    """The state of a lab's shards and proxies at a point in time.
 
     Attributes:
-        time: seconds since the lab began.
-        shards: all of them, in the order in which they were started.
-        proxies: likewise.
-        cuts: (from, to) of every cut that the lab has made and not healed.
-        delays: (a, b, seconds one way) of every delay likewise.
+        time: The lab time, in seconds.
+        shards: All shards, in start order.
+        proxies: All proxies, in start order.
+        cuts: The active cuts, as (from, to).
+        delays: The active delays, as (a, b, one-way seconds).
     """
 
     time: float
@@ -138,24 +138,24 @@ class RingSnapshot:
 
     @property
     def ejected(self) -> tuple[str, ...]:
-        """The shards that a proxy leaves out now."""
+        """The names of the shards that at least one proxy currently has ejected."""
         return tuple(shard.name for shard in self.shards if shard.ejected)
 
     @property
     def keys(self) -> int:
-        """How many keys there are on all shards that answer."""
+        """The total number of keys on all responding shards."""
         return sum(shard.keys for shard in self.shards)
 
     def shard(self, name: object) -> ShardState:
-        """A shard by its name or handle; raises KeyError."""
+        """Return a shard's state by name or handle; raise KeyError if it is unknown."""
         return _named(self.shards, name)
 
     def proxy(self, name: object) -> ProxyState:
-        """A proxy by its name or handle; raises KeyError."""
+        """Return a proxy's state by name or handle; raise KeyError if it is unknown."""
         return _named(self.proxies, name)
 
     def to_dict(self) -> dict[str, Any]:
-        """As plain data that turns into JSON."""
+        """Return the snapshot as JSON-serializable data."""
         return asdict(self)
 
 
@@ -177,14 +177,14 @@ def proxy_state(
     began_at: float,
     is_ejected: Callable[[float], bool],
 ) -> ProxyState:
-    """A proxy's state from its statistics.
+    """Build a proxy's state from its statistics.
 
     Args:
-        known: the lab's own knowledge of it.
-        stats: the statistics, as read from JSON.
-        names: the name of a shard in the lab, from what the proxy calls it.
-        began_at: when the lab began, in seconds since the epoch.
-        is_ejected: whether a shard that was ejected at a moment is so now.
+        known: The proxy's name, address and process state.
+        stats: The parsed JSON statistics.
+        names: Maps a proxy's server label to the shard's name in the lab.
+        began_at: The Unix time at which the lab started.
+        is_ejected: Returns whether an ejection at the given lab time is still in effect.
     """
     pool = stats[POOL]
     servers = []
@@ -223,7 +223,7 @@ def proxy_state(
 
 
 def shard_state(node: NodeSnapshot, weight: int, proxies: Sequence[ProxyState]) -> ShardState:
-    """A shard's state from what it says itself, and from what the proxies say of it."""
+    """Build a shard's state from its own snapshot and the proxies' counters for it."""
     told = [
         (proxy.name, server)
         for proxy in proxies
@@ -246,46 +246,46 @@ def shard_state(node: NodeSnapshot, weight: int, proxies: Sequence[ProxyState]) 
 
 
 class Ejections:
-    """Which shard was ejected when, and when it got its keys back, as the statistics have told.
+    """The history of shard ejections, accumulated from proxy statistics.
 
-    A proxy tells the last ejection of each server only, so that somebody has to look often enough.
-    One that changes its configuration, or is started again, forgets whom it had ejected.
+    A proxy reports only the last ejection of each server, so the statistics must be polled often
+    enough. A proxy that reloads or restarts forgets its ejections.
 
     Attributes:
-        retry_s: `server_retry_timeout` in seconds, of what is ejected from now on.
+        retry_s: `server_retry_timeout` in seconds, applied to future ejections.
     """
 
     def __init__(self, retry_s: float) -> None:
         self.retry_s = retry_s
-        # By proxy and shard: when it was ejected, for how long, and when that was over.
+        # By proxy and shard: the start, the configured duration, and the end of each ejection.
         self._times: dict[tuple[str, str], list[tuple[float, float, float]]] = {}
         self._forgotten: dict[str, float] = {}
 
     def take(self, proxies: Sequence[ProxyState]) -> None:
-        """Take in what proxies tell now."""
+        """Record any new ejections in the proxies' current statistics."""
         for proxy in proxies:
             for server in proxy.servers:
                 if server.ejected_at is None:
                     continue
                 times = self._times.setdefault((proxy.name, server.name), [])
-                # The same moment may be told as one that differs in the last digit.
+                # The same timestamp may be reported with a different last digit.
                 if not times or server.ejected_at > times[-1][0] + 1e-4:
                     at = server.ejected_at
                     times.append((at, self.retry_s, at + self.retry_s))
 
     def forgotten(self, proxy: str, now: float) -> None:
-        """A proxy knows nothing any more of whom it has ejected."""
+        """End a proxy's active ejections, because it was killed, restarted or reloaded."""
         self._forgotten[proxy] = now
         for (name, _), times in self._times.items():
             if name == proxy and times and times[-1][2] > now:
                 times[-1] = (*times[-1][:2], now)
 
     def lasts(self, proxy: str, at: float, now: float) -> bool:
-        """Whether a shard that a proxy ejected at a moment, and not since, is left out now."""
+        """Return whether a proxy's latest ejection of a shard, at time `at`, is still in effect."""
         return self._forgotten.get(proxy, -1.0) < at and now < at + self.retry_s
 
     def events(self, now: float) -> list[Event]:
-        """What happened so far, each ejection with the end of its time if that is over."""
+        """Return an "eject" event for each ejection, and a "return" event if it has ended."""
         found = []
         for (proxy, server), times in self._times.items():
             for at, retry_s, ends in times:

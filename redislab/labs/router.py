@@ -1,9 +1,9 @@
 """Read-write splitting: a client that writes to the master and reads from its replicas.
 
-What is a read is decided by the server: `COMMAND INFO` names the commands that are `readonly`.
-Everything else goes to the master, and so does a read when no replica answers.
+Reads are the commands that the server flags as `readonly` in its `COMMAND` reply. Everything else
+goes to the master, and so does a read if no replica responds.
 
-`mixed_load` is many such clients at once, to find out how much such a division of work can do.
+`mixed_load` runs many such clients at once to measure the throughput of this setup.
 """
 
 from __future__ import annotations
@@ -31,7 +31,7 @@ class Router(redis.Redis):
 
     Args:
         master: The client for writes.
-        replicas: The clients for reads, which take turns.
+        replicas: The clients for reads, used round-robin.
 
     Attributes:
         sent: The number of commands for each server, by "master", "replica 1", and so on.
@@ -47,7 +47,7 @@ class Router(redis.Redis):
         self._turn = 0
 
     def execute_command(self, *args: Any, **options: Any) -> Any:
-        """Send a command where it belongs."""
+        """Send a read to the next replica that responds, and any other command to the master."""
         if str(args[0]).split()[0].lower() in self._reads:
             for _ in self.replicas:
                 number = self._turn % len(self.replicas)
@@ -72,7 +72,7 @@ class Router(redis.Redis):
 
 
 def _read_commands(client: Any) -> frozenset[str]:
-    """The names of the commands that only read, as the server tells."""
+    """Return the names of the commands that the server flags as `readonly`."""
     rows = client.execute_command("COMMAND")
     found = rows.values() if isinstance(rows, dict) else rows
     return frozenset(_name(row) for row in found if "readonly" in _flags(row))
@@ -90,11 +90,11 @@ def _flags(row: Any) -> set[str]:
 
 @dataclass(frozen=True, slots=True)
 class MixedLoad:
-    """What clients got done that write to the master and read from the replicas.
+    """The throughput of clients that write to the master and read from the replicas.
 
     Attributes:
-        seconds: how long they were at it, on the lab's clock.
-        sent: requests that were answered, by node.
+        seconds: The measured duration, in lab time.
+        sent: The number of completed requests, by node.
     """
 
     seconds: float
@@ -102,7 +102,7 @@ class MixedLoad:
 
     @property
     def throughput(self) -> float:
-        """Requests a second, of all nodes together."""
+        """Requests per second, over all nodes."""
         return sum(self.sent.values()) / self.seconds
 
 
@@ -114,16 +114,16 @@ def mixed_load(
     seconds: float = 0.05,
     warm_up: float = 0.01,
 ) -> MixedLoad:
-    """Let clients send one request after the other: a share to the master, the rest to replicas.
+    """Run closed-loop clients that send writes to the master and reads to random replicas.
 
-    It is for the simulated world, where clients cost nothing. Elsewhere it measures this program.
+    Use it in "sim", where clients cost no time. In other worlds it measures the load generator.
 
     Args:
-        lab: a master and its replicas.
-        writes: the share of SET among the requests, 0 to 1; the others are GET.
-        clients: how many there are, each with a connection to every node.
-        seconds: how long to count, on the lab's clock.
-        warm_up: how long to wait before that, until clients stand in line where the line is.
+        lab: A master and its replicas.
+        writes: The fraction of requests that are SET, 0 to 1. The rest are GET.
+        clients: The number of clients. Each has a connection to every node.
+        seconds: How long to count, in lab time.
+        warm_up: Seconds to run before counting, so that queues build up at the bottleneck.
     """
     check_share(writes, "writes")
     replicas = [handle.name for handle in lab.replicas]
@@ -164,7 +164,7 @@ async def _mixed_load(
 
 
 class _Line:
-    """A bare connection on which one request waits for one reply."""
+    """A minimal RESP connection with one request in flight at a time."""
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self._reader = reader

@@ -1,4 +1,4 @@
-"""A master, its replicas, and the Sentinels that watch over them."""
+"""`SentinelLab`: a master, its replicas, and the Sentinels that monitor them."""
 
 from __future__ import annotations
 
@@ -27,24 +27,24 @@ from redislab.worlds.base import (
     NodeSpec,
 )
 
-# How long the nodes may take to know each other when a lab begins.
+# How long the nodes of a new lab may take to discover each other.
 _READY_SECONDS = 60.0
 _READY_STEP = 0.25
-# A client that waits longer for a master that fell silent would never ask the Sentinels again.
+# Without a timeout, a client would wait on a hung master and never query the Sentinels again.
 CLIENT_TIMEOUT_SECONDS = 1.0
 SENTINEL_TIMEOUT_SECONDS = 0.5
 
-# redis-py's, which come without types.
+# These redis-py classes have no type annotations.
 _BLOCKING: Any = redis.sentinel.Sentinel
 _ASYNC: Any = redis.asyncio.sentinel.Sentinel
 
 
 class SentinelLab(FailoverLab[Writer]):
-    """A master with replicas, and Sentinels that watch them, in any world.
+    """A master with replicas, and Sentinels that monitor them, in any world.
 
-    The servers are named `redis-1` (the master at the start), `redis-2`, and so on. The Sentinels
-    are named `sentinel-1`, `sentinel-2`, and so on. When the lab has been made, all of them know
-    each other.
+    The servers are named `redis-1` (the initial master), `redis-2`, and so on. The Sentinels are
+    named `sentinel-1`, `sentinel-2`, and so on. When the constructor returns, all nodes have
+    discovered each other.
 
         with SentinelLab(down_after_ms=1000) as lab:
             lab.kill(lab.master)
@@ -57,31 +57,31 @@ class SentinelLab(FailoverLab[Writer]):
         quorum: The number of Sentinels that have to agree that the master is down.
         world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
             runs the real programs.
-        seed: The source of everything that is left to chance.
+        seed: The seed for all random choices.
         down_after_ms: Milliseconds without a valid reply after which a Sentinel considers a node
             down.
         failover_timeout_ms: Milliseconds that a step of a failover may take. A Sentinel waits twice
-            as long before it tries again.
+            as long before it retries.
         parallel_syncs: The number of replicas that may sync with a new master at the same time.
-        password: The password of the servers. The Sentinels and the lab's clients know it.
-        sentinel_password: The password of the Sentinels. The lab's clients know it.
-        service: The name that the Sentinels give the master.
-        config: Directives of redis.conf for every server.
-        sentinel_config: Directives of sentinel.conf for every Sentinel. A tuple of lines stands for
-            several directives of one name: {"sentinel": ("monitor ...", "auth-pass ...")}.
-        real_servers: Which servers are real ones: True for all, False for none, or their places,
-            such as [0, 2]. Place 0 is the first master. None leaves it to the world.
-        real_sentinels: Which Sentinels are real ones, in the same way.
-        ready: Waits until all nodes know each other. False returns at once.
-        options: Further arguments for the world; `redislab.labs.arguments.WorldOptions` lists them.
+        password: The password of the servers. The Sentinels and the lab's clients use it.
+        sentinel_password: The password of the Sentinels. The lab's clients use it automatically.
+        service: The master name in the Sentinel configuration.
+        config: redis.conf directives for every server.
+        sentinel_config: sentinel.conf directives for every Sentinel. Use a tuple to repeat a
+            directive: {"sentinel": ("monitor ...", "auth-pass ...")}.
+        real_servers: Which nodes run a real server: True for all, False for none, or their indexes,
+            such as [0, 2]. Index 0 is the first master. None uses the world's default.
+        real_sentinels: Which Sentinels are real ones, in the same format.
+        ready: Wait until all nodes have discovered each other. False returns immediately.
+        options: Options for the world; see `redislab.labs.arguments.WorldOptions`.
 
     Attributes:
-        service: The name that the Sentinels give the master.
+        service: The master name in the Sentinel configuration.
 
     Raises:
         ValueError: The world does not exist, or a number is out of range.
         ProgramMissingError: A real program is missing. The message names the package.
-        TimeoutError: The nodes did not get to know each other within 60 seconds.
+        TimeoutError: The nodes did not discover each other within 60 seconds.
     """
 
     kind = SENTINEL
@@ -116,16 +116,16 @@ class SentinelLab(FailoverLab[Writer]):
         check_writable(config, replicas)
         self.service = service
         self._sentinel_password = sentinel_password
-        # Of the Sentinels, which keep their ids in their files: the ids by name, and back.
+        # Sentinel IDs by name, and names by ID. A Sentinel keeps its ID across restarts.
         self._ids: dict[str, str] = {}
         self._names: dict[str, str] = {}
-        # Where each of them has said that the master is.
+        # The master address that each Sentinel last reported.
         self._told_of: dict[str, tuple[str, str]] = {}
-        # Redis waits five seconds for more replicas to come before it sends them the data.
+        # By default, Redis delays a full sync by five seconds to wait for more replicas.
         directives: dict[str, Any] = {"repl-diskless-sync-delay": "0"}
         if password is not None:
             directives |= {"requirepass": password, "masterauth": password}
-        # Last, for replicas may have a user and a password of their own.
+        # Applied last, because replicas may use their own user and password.
         directives |= config or {}
         with self._making():
             first: NodeHandle | None = None
@@ -142,7 +142,7 @@ class SentinelLab(FailoverLab[Writer]):
                 if refusal := why_not_following(self, first, server):
                     warnings.warn(f"after a failover, {refusal}", stacklevel=2)
             if ready:
-                # A Sentinel asks a master for its replicas once in ten seconds.
+                # A Sentinel polls the master for its replicas only every ten seconds.
                 self.wait_until(
                     lambda now: len(now.followers) == replicas == _up(now), _READY_SECONDS
                 )
@@ -172,7 +172,7 @@ class SentinelLab(FailoverLab[Writer]):
 
     @property
     def servers(self) -> list[NodeHandle]:
-        """The Redis servers, masters and replicas alike."""
+        """The Redis servers, both masters and replicas."""
         return [handle for name, handle in self.nodes.items() if not _is_sentinel(name)]
 
     @property
@@ -182,10 +182,10 @@ class SentinelLab(FailoverLab[Writer]):
 
     @property
     def master(self) -> NodeHandle:
-        """The master that the Sentinels name now.
+        """The current master, according to the Sentinels.
 
         Raises:
-            LookupError: No Sentinel answers, or they name a server outside the lab.
+            LookupError: No Sentinel responds, or they report a server outside the lab.
         """
         name = self.ask().named
         if not name:
@@ -196,19 +196,19 @@ class SentinelLab(FailoverLab[Writer]):
 
     @property
     def replicas(self) -> list[NodeHandle]:
-        """All servers but the master that the Sentinels name."""
+        """All servers except the master that the Sentinels report."""
         named = self.ask().named
         return [handle for handle in self.servers if handle.name != named]
 
     def failover(self, sentinel: Named | None = None) -> None:
-        """Ask a Sentinel for a failover, as `SENTINEL FAILOVER` does. No vote is needed.
+        """Force a failover with `SENTINEL FAILOVER`, which needs no election.
 
         Args:
-            sentinel: The Sentinel. None means the first one.
+            sentinel: The Sentinel that performs it. None means the first one.
 
         Raises:
             ValueError: The node is not a Sentinel.
-            redis.ResponseError: No replica is fit, or a failover is under way.
+            redis.ResponseError: No replica is suitable, or a failover is in progress.
         """
         name = self.sentinels[0].name if sentinel is None else self.find(sentinel).name
         if not _is_sentinel(name):
@@ -221,32 +221,32 @@ class SentinelLab(FailoverLab[Writer]):
     # -- clients ---------------------------------------------------------------------------------
 
     def client(self, node: Named | None = None, *, at: str = CLIENT, **options: Any) -> redis.Redis:
-        """A blocking client from redis-py that finds the master through the Sentinels.
+        """Return a blocking redis-py client that discovers the master through the Sentinels.
 
         Args:
-            node: A node to talk to instead. The client then stays with it.
-            at: The host that the client lives on.
+            node: Connect to this node instead. The client then does not follow failovers.
+            at: The host that the client runs on.
             options: Arguments for `redis.Redis`. After `socket_timeout` seconds without a reply (1
-                by default), the client asks the Sentinels again.
+                by default), the client queries the Sentinels again.
         """
         if node is not None:
             return self._client_of(node, at, options)
         return self._follow(at, options, is_master=True)
 
     def replica_client(self, *, at: str = CLIENT, **options: Any) -> redis.Redis:
-        """A blocking client of the replicas that the Sentinels name, in turn."""
+        """Return a blocking client for the replicas that the Sentinels report, round-robin."""
         return self._follow(at, options, is_master=False)
 
     def sentinel_client(
         self, sentinel: Named | None = None, *, at: str = CLIENT, **options: Any
     ) -> redis.Redis:
-        """A blocking client of a Sentinel. None means the first one."""
+        """Return a blocking client for a Sentinel. None means the first one."""
         return self._client_of(self.sentinels[0] if sentinel is None else sentinel, at, options)
 
     def async_client(
         self, node: Named | None = None, *, at: str = CLIENT, **options: Any
     ) -> redis.asyncio.Redis:
-        """An asyncio client from redis-py; otherwise like `client`."""
+        """Return an asyncio redis-py client; the arguments are those of `client`."""
         self.settle_at(at)
         if node is not None:
             options.setdefault("password", self._password_of(str(node)))
@@ -269,13 +269,13 @@ class SentinelLab(FailoverLab[Writer]):
     # -- what can be seen ------------------------------------------------------------------------
 
     def told(self) -> list[Event]:
-        """The events in the logs of the Sentinels."""
+        """Return the events from the Sentinels' logs, such as `+sdown` and `+switch-master`."""
         lines = [(each.name, line) for each in self.sentinels for line in self.log_lines(each.name)]
         found = (log_event(name, line) for name, line in lines)
         return [event for event in found if event is not None]
 
     def reigns(self) -> list[Reign]:
-        """Which server became the master when, as the logs report."""
+        """Return the successive masters, reconstructed from the logs."""
         logs = {each.name: self.log_lines(each.name) for each in self.servers}
         promotions = [
             (event.time, self.name_in(event.detail))
@@ -285,16 +285,16 @@ class SentinelLab(FailoverLab[Writer]):
         return reigns_of(self._first.name, logs, promotions, self._addresses())
 
     def name_in(self, detail: str) -> str:
-        """The server that an event of a Sentinel is about: "slave 127.0.0.1:6380 ..."."""
+        """Return the server name for a Sentinel event detail such as "slave 127.0.0.1:6380 ..."."""
         address = detail.split(" ")[1]
         return self._addresses().get(address, address)
 
     def _addresses(self) -> dict[str, str]:
-        """The names of the servers by their addresses."""
+        """Return the server names by "host:port"."""
         return {f"{each.host}:{each.port}": each.name for each in self.servers}
 
     def snapshot(self) -> SentinelSnapshot:
-        """What servers and Sentinels report now. One that does not answer is not `up`."""
+        """Return the state of all servers and Sentinels. `up` is false for an unresponsive one."""
         with self.looking("look"):
             nodes = tuple(self._snapshot_of(handle) for handle in self.servers)
             by_address = {(each.host, each.port): each for each in nodes}
@@ -308,7 +308,7 @@ class SentinelLab(FailoverLab[Writer]):
             )
 
     def ask(self) -> SentinelSnapshot:
-        """What the Sentinels report now, without the servers."""
+        """Return the Sentinels' current view of the master, without querying the servers."""
         with self.looking("ask"):
             return SentinelSnapshot(self.now, (), (), self._opinions())
 
@@ -330,7 +330,7 @@ class SentinelLab(FailoverLab[Writer]):
             try:
                 return self._ask_opinion(client, silent)
             except redis.ConnectionError:
-                # It may have been the connection to an earlier run of it.
+                # The connection may predate a restart of the Sentinel.
                 client.connection_pool.disconnect()
             except redis.RedisError:
                 break
@@ -342,7 +342,7 @@ class SentinelLab(FailoverLab[Writer]):
         if own_id is None:
             own_id = self._ids[known.name] = client.execute_command("SENTINEL", "MYID")
             self._names[own_id] = known.name
-        # Three questions at once; where the master is, it has said the last time.
+        # Pipeline three queries, assuming the master address that this Sentinel last reported.
         before = self._told_of.get(known.name, ("127.0.0.1", "0"))
         with client.pipeline(transaction=False) as questions:
             questions.sentinel_master(self.service)
@@ -374,7 +374,7 @@ class SentinelLab(FailoverLab[Writer]):
         find: Any = finder.master_for if is_master else finder.slave_for
         client: redis.Redis = find(self.service, connection_class=managed, **options)
         pool: Any = client.connection_pool
-        # redis-py draws the replica that it begins with from the process's random source.
+        # redis-py would pick the first replica with the global RNG, which breaks determinism.
         pool.proxy.slave_rr_counter = -1
         self._world.keep(client)
         return client
@@ -385,7 +385,7 @@ class SentinelLab(FailoverLab[Writer]):
         options.setdefault("socket_connect_timeout", CLIENT_TIMEOUT_SECONDS)
 
     def _asking(self) -> dict[str, Any]:
-        """Options of a client's connections to the Sentinels."""
+        """Return the options for a client's connections to the Sentinels."""
         return {
             "password": self._sentinel_password,
             "socket_timeout": SENTINEL_TIMEOUT_SECONDS,
@@ -393,26 +393,26 @@ class SentinelLab(FailoverLab[Writer]):
         }
 
     def _password_of(self, name: str) -> str | None:
-        """What a node asks for."""
+        """Return the password that a node requires."""
         return self._sentinel_password if _is_sentinel(name) else self._password
 
 
 def _vote_of(master: tuple[str, str], own_id: str) -> tuple[object, ...]:
-    """The question whom a Sentinel has voted for: in epoch 0 nobody gets a vote."""
+    """Return a command that reads a Sentinel's last vote. Epoch 0 never triggers a new vote."""
     return ("SENTINEL", "IS-MASTER-DOWN-BY-ADDR", *master, 0, own_id)
 
 
 def monitoring(
     service: str, master: NodeHandle, quorum: int, password: str | None, **settings: object
 ) -> list[str]:
-    """What `sentinel` lines of sentinel.conf say of one master.
+    """Return the `sentinel` lines of sentinel.conf that monitor one master.
 
     Args:
-        service: the name that it gets.
-        master: the master.
-        quorum: how many Sentinels have to agree that it is down.
-        password: of the master and its replicas.
-        settings: by the names of sentinel.conf, with underscores.
+        service: The master name.
+        master: The master.
+        quorum: The number of Sentinels that have to agree that it is down.
+        password: The password of the master and its replicas.
+        settings: Further sentinel.conf settings, with underscores instead of hyphens.
     """
     lines = [f"monitor {service} {master.host} {master.port} {quorum}"]
     lines += [f"{name.replace('_', '-')} {service} {value}" for name, value in settings.items()]
@@ -420,7 +420,7 @@ def monitoring(
 
 
 def _up(now: SentinelSnapshot) -> int:
-    """How many replicas have a link to their master."""
+    """Return the number of replicas whose replication link is up."""
     return sum(each.link == "up" for each in now.followers)
 
 

@@ -1,4 +1,4 @@
-"""What a lab with Sentinels knows at one moment, as plain data, and how it is read off replies."""
+"""Snapshots of a `SentinelLab`, and parsers for Sentinel replies and log lines."""
 
 from __future__ import annotations
 
@@ -19,25 +19,25 @@ _VOTE = re.compile(r"\d+:X [^*#]*[*#] ([0-9a-f]{40}) voted for (.*)")
 
 @dataclass(frozen=True, slots=True)
 class Opinion:
-    """What a Sentinel thinks at one moment.
+    """A Sentinel's state and its view of the master at a point in time.
 
     Attributes:
-        name: its name in the lab.
-        host: its address.
-        port: its port.
-        up: whether it answered; if not, the rest says nothing.
-        state: what the lab did to it.
-        id: its 40 hexadecimal digits.
-        master: the name of the node that it takes for the master; the address for a stranger.
-        flags: what SENTINEL MASTER says of the master: "master", "s_down", "o_down", ...
-        config_epoch: the epoch of the failover that made that one the master.
-        leader: the name of the Sentinel that it voted for last; empty for none.
-        leader_epoch: the epoch in which it did.
-        failover: how far its own failover is, as SENTINEL MASTER says it; empty for none.
-        replicas: how many replicas it knows of.
-        others: how many other Sentinels it knows of.
-        quorum: how many have to agree that the master is down.
-        tilt: whether it trusts its own clock so little that it does not act.
+        name: The Sentinel's name in the lab.
+        host: Its IP address.
+        port: Its port.
+        up: Whether it responded. If not, the fields after `state` have default values.
+        state: Its process state.
+        id: Its ID, 40 hexadecimal digits.
+        master: The name of the node that it considers the master, or an address outside the lab.
+        flags: The master's flags in SENTINEL MASTER: "master", "s_down", "o_down", ...
+        config_epoch: The epoch of the failover that promoted that master.
+        leader: The name of the Sentinel that it last voted for; empty for none.
+        leader_epoch: The epoch of that vote.
+        failover: The state of its own failover in SENTINEL MASTER; empty for none.
+        replicas: The number of replicas that it knows.
+        others: The number of other Sentinels that it knows.
+        quorum: The number of Sentinels that have to agree that the master is down.
+        tilt: Whether it is in TILT mode, where it distrusts its clock and does not act.
     """
 
     name: str
@@ -59,26 +59,26 @@ class Opinion:
 
     @property
     def s_down(self) -> bool:
-        """Whether it takes the master to be down."""
+        """Whether this Sentinel considers the master subjectively down (SDOWN)."""
         return "s_down" in self.flags
 
     @property
     def o_down(self) -> bool:
-        """Whether it knows that enough of them do."""
+        """Whether it knows that a quorum considers the master down (ODOWN)."""
         return "o_down" in self.flags
 
 
 @dataclass(frozen=True, slots=True)
 class SentinelSnapshot:
-    """A lab with Sentinels at one moment.
+    """The state of a `SentinelLab` at a point in time.
 
     Attributes:
-        time: seconds since the lab began.
-        nodes: every server, in the order in which they were started.
-        followers: every server that says it is a replica.
-        sentinels: what each Sentinel thinks.
-        cuts: (from, to) of every cut that the lab has made and not healed.
-        delays: (a, b, seconds one way) of every delay likewise.
+        time: The lab time, in seconds.
+        nodes: All servers, in start order.
+        followers: The status of each server that reports being a replica.
+        sentinels: The status of each Sentinel.
+        cuts: The active cuts, as (from, to).
+        delays: The active delays, as (a, b, one-way seconds).
     """
 
     time: float
@@ -90,7 +90,7 @@ class SentinelSnapshot:
 
     @property
     def named(self) -> str:
-        """The master that most Sentinels that answer name; of as many, the one of later epoch."""
+        """The master that most responding Sentinels report; the higher epoch wins a tie."""
         answering = [each for each in self.sentinels if each.up]
         epochs = {each.master: each.config_epoch for each in answering}
         for each in answering:
@@ -100,7 +100,7 @@ class SentinelSnapshot:
 
     @property
     def master(self) -> NodeSnapshot:
-        """The server that the Sentinels name; one without a name where none answers."""
+        """The master that the Sentinels report, or a nameless placeholder if none responds."""
         named = self.named
         for each in self.nodes:
             if each.name == named:
@@ -109,12 +109,12 @@ class SentinelSnapshot:
 
     @property
     def masters(self) -> tuple[str, ...]:
-        """The servers that say they are masters: more than one is a split brain."""
+        """The servers that report being masters. More than one is a split brain."""
         return tuple(each.name for each in self.nodes if each.role == "master")
 
     @property
     def agreed(self) -> bool:
-        """Whether every Sentinel answers, knows all the others, and names the same master."""
+        """Whether every Sentinel responds, knows all the others, and reports the same master."""
         return (
             all(each.up and each.others == len(self.sentinels) - 1 for each in self.sentinels)
             and len({each.master for each in self.sentinels}) == 1
@@ -122,10 +122,10 @@ class SentinelSnapshot:
 
     @property
     def settled(self) -> bool:
-        """Whether all is well.
+        """Whether the deployment is healthy and has converged.
 
-        One master, named by every Sentinel and taken to be down by none, every other server
-        follows it over a link that is up, and all Sentinels know all of it.
+        There is one master, which every Sentinel reports and none considers down. All other servers
+        replicate from it over a working link, and all Sentinels know all nodes.
         """
         return (
             self.agreed
@@ -140,21 +140,21 @@ class SentinelSnapshot:
         )
 
     def node(self, name: Named) -> NodeSnapshot:
-        """A server by its name; raises KeyError if there is none."""
+        """Return a server's state by name or handle; raise KeyError if it is unknown."""
         for each in self.nodes:
             if each.name == str(name):
                 return each
         raise KeyError(str(name))
 
     def sentinel(self, name: Named) -> Opinion:
-        """What a Sentinel thinks; raises KeyError if there is none of that name."""
+        """Return a Sentinel's status by name or handle; raise KeyError if it is unknown."""
         for each in self.sentinels:
             if each.name == str(name):
                 return each
         raise KeyError(str(name))
 
     def to_dict(self) -> dict[str, Any]:
-        """As plain data that turns into JSON."""
+        """Return the snapshot as JSON-serializable data."""
         return asdict(self)
 
 
@@ -166,15 +166,15 @@ def opinion(
     names: Mapping[tuple[str, int], str],
     ids: Mapping[str, str],
 ) -> Opinion:
-    """What a Sentinel thinks, from its answers.
+    """Build a Sentinel's status from its replies.
 
     Args:
-        known: who it is.
-        master: SENTINEL MASTER.
-        vote: SENTINEL IS-MASTER-DOWN-BY-ADDR.
-        info: INFO.
-        names: of the servers by their addresses.
-        ids: the names of Sentinels by their ids.
+        known: The Sentinel's name, address, ID and process state.
+        master: The reply to SENTINEL MASTER.
+        vote: The reply to SENTINEL IS-MASTER-DOWN-BY-ADDR.
+        info: The reply to INFO.
+        names: The server names by address.
+        ids: The Sentinel names by ID.
     """
     where = (str(master["ip"]), int(master["port"]))
     leader = str(vote[1])
@@ -199,9 +199,9 @@ def opinion(
 
 
 def log_event(name: str, line: LogLine) -> Event | None:
-    """The event that a line of a Sentinel's log tells of: "+sdown", "+switch-master" ...
+    """Parse a Sentinel log line into an event such as "+sdown", or return None.
 
-    A vote of another Sentinel that it has counted is one of kind "voted".
+    A vote that the Sentinel received from another one becomes an event of kind "voted".
     """
     found = _EVENT.match(line.text)
     if found is not None:

@@ -1,4 +1,4 @@
-"""One Redis node."""
+"""`SingleLab`: one standalone Redis server."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ from redislab.worlds.base import CLIENT, NodeHandle, NodeSpec
 class SingleLab(RecordedLab):
     """One Redis server, in any world.
 
-    The lab starts the server when it is made, and stops it when it is closed.
+    The server starts when the lab is created, and stops when the lab is closed.
 
         with SingleLab() as lab:
             lab.client().set("greeting", "hello")
@@ -26,17 +26,17 @@ class SingleLab(RecordedLab):
     Args:
         world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
             runs the real programs.
-        seed: The source of everything that is left to chance.
-        config: Directives of redis.conf by name, such as {"maxmemory": "10mb"}.
-        port: The port that the server listens on. None takes a free one, and 6379 in "sim".
-        options: Further arguments for the world; `redislab.labs.arguments.WorldOptions` lists them.
-            With `own_process=True`, "live" runs the server as a program of its own, so that it
-            does not share an interpreter with the notebook.
+        seed: The seed for all random choices.
+        config: redis.conf directives by name, such as {"maxmemory": "10mb"}.
+        port: The port that the server listens on. None picks a free one, or 6379 in "sim".
+        options: Options for the world; see `redislab.labs.arguments.WorldOptions`. With
+            `own_process=True`, "live" runs the server in a separate process, so that it does not
+            share an interpreter with the notebook.
 
     Raises:
         ValueError: The world does not exist.
-        ProgramMissingError: The world "redis" finds no server. The message names the package.
-        OSError: The port is taken.
+        ProgramMissingError: No real server is installed. The message names the package.
+        OSError: The port is in use.
     """
 
     kind = SINGLE
@@ -65,16 +65,16 @@ class SingleLab(RecordedLab):
         return self._handle
 
     def client(self, node: Named | None = None, *, at: str = CLIENT, **options: Any) -> redis.Redis:
-        """A blocking client of the server, from redis-py.
+        """Return a blocking redis-py client for the server.
 
         Args:
-            node: The server; there is no other one.
-            at: The host that the client lives on. Faults between this host and the node affect it.
+            node: The server. You can omit it, because there is only one.
+            at: The host that the client runs on. Faults between this host and the node affect it.
             options: Arguments for `redis.Redis`, such as `decode_responses=True`.
         """
         return self._heard(super().client(node, at=at, **options), self.node, at)
 
     def snapshot(self) -> Snapshot:
-        """What the server reports about itself now. `up` is false if it does not answer."""
+        """Return the current state of the server. `up` is false if it does not respond."""
         node = self._snapshot_of(self.node)
         return Snapshot(self.now, node)

@@ -1,9 +1,8 @@
-"""A client of a cluster that shows its own table of slots.
+"""A Redis Cluster client that exposes its slot map and counts redirects.
 
-Every client of a cluster keeps such a table, or each request would be sent on first. This one
-follows `MOVED` and `ASK` as the documentation asks for, and tells how often. Under it are stock
-redis-py connections, one client a node. It draws nothing at random, so in `sim` a run can be had
-again.
+Every cluster client caches a slot map, because otherwise most requests would be redirected first.
+This client follows `MOVED` and `ASK` as the specification requires, using one stock redis-py client
+per node. It makes no random choices, so runs in "sim" are deterministic.
 """
 
 from __future__ import annotations
@@ -25,21 +24,21 @@ from redislab.labs.refusals import refusal
 Address = tuple[str, int]
 
 REDIRECTIONS_MAX = 16
-"""A request is sent on so often at most; redis-py's own limit."""
+"""The maximum number of redirects per request, the same as in redis-py."""
 MOVED_UNTIL_REFRESH = 5
-"""A MOVED corrects one slot; after so many the whole table is read again, as redis-py does it."""
+"""A MOVED updates one slot; after this many, the whole slot map is reloaded, as in redis-py."""
 _AGAIN_SECONDS = 0.1
 
 
 @dataclass(slots=True)
 class Told:
-    """What a client has been told.
+    """Counters of the redirects and retries of a cluster client.
 
     Attributes:
-        moved: how often that a slot is elsewhere for good.
-        asked: how often that a key is elsewhere for now.
-        refused: how often that nobody could serve it at the moment.
-        refreshed: how often it has read the whole table.
+        moved: The number of MOVED redirects.
+        asked: The number of ASK redirects.
+        refused: The number of TRYAGAIN errors.
+        refreshed: The number of times that the whole slot map was loaded.
     """
 
     moved: int = 0
@@ -50,14 +49,14 @@ class Told:
 
 
 class SlotClient:
-    """A client of a cluster, for asyncio.
+    """An asyncio cluster client that follows MOVED and ASK redirects.
 
     Args:
-        connect: makes a redis-py client of the node at an address.
-        first: where it begins.
+        connect: Creates a redis-py client for the node at an address.
+        seed_nodes: The addresses to load the first slot map from.
 
     Attributes:
-        told: see there.
+        redirects: The redirect counters.
     """
 
     def __init__(
@@ -66,15 +65,15 @@ class SlotClient:
         self._connect = connect
         self._known = list(first)
         self._clients: dict[Address, redis.asyncio.Redis] = {}
-        # The table as it was read, in the order of the slots, and what was heard of single ones
-        # since then; None is a slot whose owner does not answer.
+        # The slot ranges as last loaded, in slot order, and the single-slot updates since then.
+        # None marks a slot whose owner does not respond.
         self._shares: list[tuple[int, int, Address]] = []
         self._corrected: dict[int, Address | None] = {}
         self.told = Told()
 
     @property
     def table(self) -> dict[int, Address]:
-        """Who serves each slot, as far as it knows."""
+        """The cached slot map: node addresses by slot."""
         found: dict[int, Address | None] = {}
         for first, last, owner in self._shares:
             found |= dict.fromkeys(range(first, last + 1), owner)
@@ -82,13 +81,13 @@ class SlotClient:
         return {slot: owner for slot, owner in found.items() if owner is not None}
 
     async def execute(self, key: str, *words: Any) -> tuple[Any, Address]:
-        """Send a command about a key to where it belongs.
+        """Send a command to the node that owns a key, following redirects.
 
         Returns:
-            The answer, and who gave it.
+            The reply, and the address of the node that sent it.
 
         Raises:
-            redis.RedisError: nobody could answer it.
+            redis.RedisError: No node could serve the command.
         """
         slot = key_slot(key.encode())
         where, asking = self._owner(slot), False
@@ -100,7 +99,7 @@ class SlotClient:
                     raise refusal(ClusterDownError(f"nobody is known to serve slot {slot}"))
             try:
                 return await self._ask(where, words, asking=asking), where
-            except MovedError as told:  # before AskError, whose kind it is in redis-py
+            except MovedError as told:  # must come first: it subclasses AskError
                 self.told.moved += 1
                 where, asking = (told.host, told.port), False
                 if self.told.moved % MOVED_UNTIL_REFRESH == 0:
@@ -119,10 +118,10 @@ class SlotClient:
         raise refusal(error, "The nodes keep redirecting the client. Let the cluster settle first.")
 
     async def refresh(self) -> None:
-        """Read the table anew, from the first node that has one.
+        """Reload the slot map from the first node that responds.
 
         Raises:
-            redis.ConnectionError: no node answers.
+            redis.ConnectionError: No node responds.
         """
         last: Exception = redis.ConnectionError("no node of the cluster answers")
         owners = [owner for _, _, owner in self._shares]
@@ -146,13 +145,13 @@ class SlotClient:
         raise last
 
     async def aclose(self) -> None:
-        """Close its connections."""
+        """Close the connections to all nodes."""
         clients, self._clients = self._clients, {}
         for client in clients.values():
             await client.aclose()
 
     def _owner(self, slot: int) -> Address | None:
-        """Who serves a slot, as far as it knows."""
+        """Return the cached owner of a slot, or None if it is unknown."""
         if slot in self._corrected:
             return self._corrected[slot]
         place = bisect_right(self._shares, slot, key=lambda share: share[0])
@@ -177,7 +176,7 @@ class SlotClient:
         return client
 
     async def _forget(self, where: Address) -> None:
-        """A node does not answer: ask the others who serves its slots."""
+        """Drop an unresponsive node from the slot map, so that its slots trigger a refresh."""
         self._shares = [share for share in self._shares if share[2] != where]
         for slot in [slot for slot, owner in self._corrected.items() if owner == where]:
             self._corrected[slot] = None

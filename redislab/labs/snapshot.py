@@ -1,4 +1,4 @@
-"""What a lab knows of a node at one moment, learned over the Redis protocol."""
+"""Snapshots of a single node, built from its INFO reply."""
 
 from __future__ import annotations
 
@@ -9,20 +9,20 @@ from typing import Any
 
 @dataclass(frozen=True, slots=True)
 class NodeSnapshot:
-    """One node at one moment.
+    """The state of a node at a point in time.
 
     Attributes:
-        name: its name in the lab.
-        host: its address.
-        port: its port.
-        up: whether it answered.
-        state: what the lab did to it: "running", "paused", "killed", "crashed" or "stopped".
-        role: "master" or "slave", as INFO says; empty when it did not answer.
-        keys: in all databases.
-        clients: connections it has, the lab's own among them.
-        used_memory: bytes, as INFO says.
-        commands: processed since it started.
-        info: every field of INFO, as redis-py reads them.
+        name: The node's name in the lab.
+        host: Its IP address.
+        port: Its port.
+        up: Whether it responded.
+        state: Its process state: "running", "paused", "killed", "crashed" or "stopped".
+        role: "master" or "slave", from INFO; empty if it did not respond.
+        keys: The number of keys in all databases.
+        clients: The number of client connections, including the lab's own.
+        used_memory: The memory usage in bytes, from INFO.
+        commands: The number of commands processed since it started.
+        info: All INFO fields, as redis-py parses them.
     """
 
     name: str
@@ -40,25 +40,25 @@ class NodeSnapshot:
 
 @dataclass(frozen=True, slots=True)
 class Snapshot:
-    """A lab at one moment.
+    """The state of a `SingleLab` at a point in time.
 
     Attributes:
-        time: seconds since the lab began.
-        node: its one node.
+        time: The lab time, in seconds.
+        node: The state of the only node.
     """
 
     time: float
     node: NodeSnapshot
 
     def to_dict(self) -> dict[str, Any]:
-        """As plain data that turns into JSON."""
+        """Return the snapshot as JSON-serializable data."""
         return asdict(self)
 
 
 def node_snapshot(
     name: str, host: str, port: int, state: str, info: Mapping[str, Any] | None
 ) -> NodeSnapshot:
-    """A node's snapshot from its INFO; None is no answer."""
+    """Build a node's snapshot from its INFO fields. `info` is None if it did not respond."""
     if info is None:
         return NodeSnapshot(name, host, port, up=False, state=state)
     databases = [v for k, v in info.items() if k.startswith("db") and isinstance(v, dict)]

@@ -1,9 +1,9 @@
-"""The whole stack: proxies before masters with replicas, and Sentinels that watch these masters.
+"""`StackLab`: proxies with a virtual IP in front of replicated shards that Sentinels monitor.
 
-Each shard has one name, "shard-1" and so on, under which the Sentinels watch its master and the
-proxies hash its keys. When a master is replaced, every Sentinel runs its `client-reconfig-script`.
-That program puts the new address behind the shard's name in the file of each proxy, and has the
-proxy read it. The keys stay with their shard, for its name stays.
+Each shard has one name, "shard-1" and so on. The Sentinels use it as the master name, and the
+proxies hash it. After a failover, every Sentinel runs its `client-reconfig-script`, which writes
+the new address into each proxy's configuration and reloads the proxy. The shard's name does not
+change, so no key maps to a different shard.
 """
 
 from __future__ import annotations
@@ -41,19 +41,19 @@ from redislab.ring.servers import Server
 from redislab.worlds.base import Event, NodeHandle, NodeSpec
 from redislab.worlds.proxies import CLIENT_OPTIONS
 
-# How long the nodes may take to know each other when a lab begins.
+# How long the nodes of a new lab may take to discover each other.
 _READY_SECONDS = 60.0
 _READY_STEP = 0.25
-# What the program tells the Sentinel that runs it. After a 1 it is run again in half a minute.
+# Exit codes of the reconfiguration script. After a 1, Sentinel retries in 30 seconds.
 _DONE, _TRY_AGAIN = 0, 1
 
 
 class StackLab(ProxyLab):
-    """Proxies, masters with replicas, and Sentinels that watch the masters, in any world.
+    """Proxies, masters with replicas, and Sentinels that monitor the masters, in any world.
 
-    With three shards and one replica each, the masters at the start are `redis-1` to `redis-3` and
-    their replicas `redis-4` to `redis-6`. The shards are named `shard-1` and so on, the proxies
-    `proxy-1` and so on, the Sentinels `sentinel-1` and so on.
+    With three shards and one replica each, the initial masters are `redis-1` to `redis-3` and their
+    replicas `redis-4` to `redis-6`. The shards are named `shard-1` and so on, the proxies `proxy-1`
+    and so on, and the Sentinels `sentinel-1` and so on. The proxies share a virtual IP.
 
         with StackLab(down_after_ms=1000) as lab:
             writer = lab.writer()
@@ -64,40 +64,40 @@ class StackLab(ProxyLab):
     Args:
         proxies: The number of proxies, 1 to 50.
         shards: The number of shards, 1 to 50.
-        replicas: The number of replicas of each master, 0 to 50. A lab has at most 500 nodes.
-        sentinels: The number of Sentinels, 1 to 50. All of them watch all masters.
+        replicas: The number of replicas per master, 0 to 50. A lab has at most 500 nodes.
+        sentinels: The number of Sentinels, 1 to 50. Each one monitors all masters.
         quorum: The number of Sentinels that have to agree that a master is down.
-        down_after_ms: Milliseconds without a valid reply after which a Sentinel takes a node to be
+        down_after_ms: Milliseconds without a valid reply after which a Sentinel considers a node
             down.
         failover_timeout_ms: Milliseconds that a step of a failover may take.
-        distribution: The rule that gives a hash to a shard; see `RingLab`.
+        distribution: How a hash is mapped to a shard; see `RingLab`.
         hash: The hash function for keys, by its name in nutcracker. nutcracker's own default,
-            "fnv1a_64", puts keys that differ in their last digits side by side.
+            "fnv1a_64", gives nearby hashes to keys that differ only in their last digits.
         hash_tag: Two characters such as "{}"; see `RingLab`.
-        auto_eject: Leaves a failing shard out for a while. The others then get its keys.
-        server_failure_limit: The number of failures in a row after which a shard is left out.
-        server_retry_timeout_ms: Milliseconds for which a shard is left out.
+        auto_eject: Temporarily eject a failing shard, so that its keys go to the others.
+        server_failure_limit: The number of consecutive failures after which a shard is ejected.
+        server_retry_timeout_ms: Milliseconds for which a shard stays ejected.
         timeout_ms: Milliseconds that a shard may take to reply. None sets no limit.
-        password: The password of servers and proxies. The lab's clients know it.
-        config: Directives of redis.conf for every server.
-        sentinel_config: Directives of sentinel.conf for every Sentinel.
-        proxy_config: Further lines for the pool in nutcracker.yml; see `RingLab`.
-        check: Lets a host give the shared address up when its proxy does not answer.
-        preempt: Lets a proxy of higher priority take the shared address back when it returns.
-        garp_refresh_s: Seconds between two gratuitous ARPs of the host that has the shared address.
-            0 is never, as in keepalived.
-        named: Gives the shards their names in the proxies' files. With False, the proxies hash
-            addresses, so a failover also changes which shard has a key.
+        password: The password of the servers and proxies. The lab's clients use it automatically.
+        config: redis.conf directives for every server.
+        sentinel_config: sentinel.conf directives for every Sentinel.
+        proxy_config: Additional pool settings for nutcracker.yml; see `RingLab`.
+        check: Run a health check, so that a host releases the virtual IP if its proxy is down.
+        preempt: Let a proxy of higher priority take the virtual IP back when it recovers.
+        garp_refresh_s: Seconds between gratuitous ARPs from the host that holds the virtual IP. 0
+            disables the refresh, as in keepalived.
+        named: Give the shards names in the proxy configuration. With False, the proxies hash
+            addresses, so a failover also remaps keys to other shards.
         world: "sim" runs the nodes in virtual time, "live" on real ports of this machine. "redis"
             runs the real programs.
-        seed: The source of everything that is left to chance.
-        options: Further arguments for the world; `redislab.labs.arguments.WorldOptions` lists them.
+        seed: The seed for all random choices.
+        options: Options for the world; see `redislab.labs.arguments.WorldOptions`.
 
     Raises:
         ValueError: The world does not exist, or a number or a name is not valid.
-        WorldError: nutcracker refuses `proxy_config`. The message has its words.
+        WorldError: nutcracker rejects `proxy_config`. The message contains its error.
         ProgramMissingError: A real program is missing. The message names the package.
-        TimeoutError: The nodes did not get to know each other within 60 seconds.
+        TimeoutError: The nodes did not discover each other within 60 seconds.
     """
 
     kind = STACK
@@ -113,7 +113,7 @@ class StackLab(ProxyLab):
         down_after_ms: int = 30_000,
         failover_timeout_ms: int = 180_000,
         distribution: DistributionName = "ketama",
-        hash: HashName = "md5",  # noqa: A002 - as nutcracker's file calls it
+        hash: HashName = "md5",  # noqa: A002 - the name in nutcracker.yml
         hash_tag: str = "",
         auto_eject: bool = False,
         server_failure_limit: int = 1,
@@ -146,7 +146,7 @@ class StackLab(ProxyLab):
         self._chance = Random(f"owner/{seed}")
         self._is_named = named
         self._auto_eject = auto_eject
-        # Several Sentinels run their programs at once, each in a thread of its own.
+        # Several Sentinels may run their scripts at once, each in its own thread.
         self._changing = RLock()
         self._members: dict[str, list[NodeHandle]] = {}
         self._pools: dict[str, PoolSetup] = {}
@@ -188,7 +188,7 @@ class StackLab(ProxyLab):
                 failover_timeout=failover_timeout_ms,
                 parallel_syncs=1,
             )
-            # The last to be ready is the shared address, and it costs nothing to look at.
+            # The virtual IP comes up last, and checking it needs no network traffic.
             while not self.holders and self.now < _READY_SECONDS:
                 self.run_silently(_READY_STEP)
             self.wait_until(lambda now: now.settled, timeout=_READY_SECONDS, every=_READY_STEP)
@@ -202,7 +202,7 @@ class StackLab(ProxyLab):
 
     @property
     def servers(self) -> list[NodeHandle]:
-        """The Redis servers, masters and replicas alike."""
+        """The Redis servers, both masters and replicas."""
         return [handle for name, handle in self.nodes.items() if name.startswith("redis-")]
 
     @property
@@ -211,21 +211,21 @@ class StackLab(ProxyLab):
         return [handle for name, handle in self.nodes.items() if name.startswith("sentinel-")]
 
     def members(self, shard: str) -> list[NodeHandle]:
-        """The servers of a shard. The first one was its master at the start.
+        """Return the servers of a shard. The first one is its initial master.
 
         Raises:
-            KeyError: The lab has no such shard. The message names those that it has.
+            KeyError: The lab has no such shard. The message lists the existing shards.
         """
         if shard not in self._members:
             raise KeyError(f"no shard {shard!r} in this lab, only {', '.join(self._members)}")
         return list(self._members[shard])
 
     def master(self, shard: str) -> NodeHandle:
-        """The master that the Sentinels name for a shard now.
+        """Return the current master of a shard, according to the Sentinels.
 
         Raises:
             KeyError: The lab has no such shard.
-            LookupError: No Sentinel answers.
+            LookupError: No Sentinel responds.
         """
         servers = self.members(shard)
         with self.looking("ask"):
@@ -236,15 +236,15 @@ class StackLab(ProxyLab):
 
     @property
     def address(self) -> NodeHandle:
-        """The address that the proxies share. It is at one of them."""
+        """The virtual IP that the proxies share, as a node handle."""
         return self._keeper.handle
 
     @property
     def holder(self) -> NodeHandle:
-        """The proxy that has the shared address. Of several, the one that took it last.
+        """The proxy that holds the virtual IP. If several do, the one that acquired it last.
 
         Raises:
-            LookupError: No proxy has it.
+            LookupError: No proxy holds it.
         """
         holders = self.holders
         if not holders:
@@ -253,29 +253,29 @@ class StackLab(ProxyLab):
 
     @property
     def holders(self) -> list[str]:
-        """The names of the proxies that have the shared address. More than one is a split brain."""
+        """The names of the proxies that hold the virtual IP. More than one is a split brain."""
         return list(self._keeper.holders)
 
     @property
     def pool(self) -> PoolSetup:
-        """The configuration of the first proxy. After a failure, another one may differ."""
+        """The configuration of the first proxy. After a failure, other proxies may differ."""
         return self.pool_of(self.proxies[0])
 
     def pool_of(self, proxy: Named) -> PoolSetup:
-        """The configuration that a proxy has now."""
+        """Return the current configuration of a proxy."""
         return self._pools[str(proxy)]
 
     # -- what can be done to nodes ---------------------------------------------------------------
 
     def power_off(self, node: Named | None = None, *, kept: float | None = None) -> None:
-        """Cut the power of a node's host; see `Lab.power_off`. Its keepalived is gone, too."""
+        """Cut the power of a node's host, including its keepalived; see `Lab.power_off`."""
         name = self._one(node)
         super().power_off(name, kept=kept)
         if name in self._pools:
             self._keeper.crash(name)
 
     def restart(self, node: Named | None = None, *, wipe: bool = False) -> None:
-        """Start a node again; see `Lab.restart`. So does keepalived, if its host was off."""
+        """Restart a node, and its keepalived if the host was powered off; see `Lab.restart`."""
         name = self._one(node)
         super().restart(name, wipe=wipe)
         if name in self._pools:
@@ -284,7 +284,7 @@ class StackLab(ProxyLab):
     # -- what can be seen ------------------------------------------------------------------------
 
     def snapshot(self) -> StackSnapshot:
-        """What all nodes report now. One that does not answer is not `up`."""
+        """Return the current state of all nodes. `up` is false for an unresponsive one."""
         with self.looking("look"):
             opinions = self._opinions()
             return StackSnapshot(
@@ -298,14 +298,14 @@ class StackLab(ProxyLab):
             )
 
     def told(self) -> list[Event]:
-        """What Sentinels and keepalived have logged, and when shards were left out."""
+        """Return the Sentinel and keepalived log events, and the shard ejections."""
         lines = [(e.name, line) for e in self.sentinels for line in self._record.log_lines(e.name)]
         events = (log_event(name, line) for name, line in lines)
         seen = [event for event in events if event is not None]
         return [*super().told(), *self._keeper.notes, *seen]
 
     def reigns(self, shard: str) -> list[Reign]:
-        """Which server of a shard became its master when, as the logs report."""
+        """Return the successive masters of a shard, reconstructed from the logs."""
         members = self.members(shard)
         names = {f"{each.host}:{each.port}": each.name for each in members}
         logs = {each.name: self._record.log_lines(each.name) for each in members}
@@ -317,7 +317,7 @@ class StackLab(ProxyLab):
         return reigns_of(members[0].name, logs, found, names)
 
     def targets(self, shard: str, since: float, until: float) -> list[str]:
-        """The servers to which a proxy sent the keys of a shard in some stretch of time."""
+        """Return the servers that any proxy routed a shard's keys to between two lab times."""
         found: dict[str, None] = {}
         for proxy in self._pools:
             target = self.members(shard)[0].name
@@ -342,12 +342,12 @@ class StackLab(ProxyLab):
         return self._auto_eject
 
     def _asked(self, node: Named | None) -> str:
-        """The name of a node; for None the proxy that has the shared address."""
+        """Return the name of a node, or of the virtual IP's holder if `node` is None."""
         holders = self.holders or list(self._pools)
         return holders[-1] if node is None else self.find(node).name
 
     def _start_servers(self, shards: int, replicas: int, config: Mapping[str, str]) -> None:
-        # Redis waits five seconds for more replicas to come before it sends them the data.
+        # By default, Redis delays a full sync by five seconds to wait for more replicas.
         directives = {"repl-diskless-sync-delay": "0"}
         if self._password is not None:
             directives |= {"requirepass": self._password, "masterauth": self._password}
@@ -360,7 +360,7 @@ class StackLab(ProxyLab):
                 first = members[0] if members else None
                 where = {} if first is None else {"replicaof": f"{first.host} {first.port}"}
                 members.append(self._start(NodeSpec(f"redis-{number}", directives | where)))
-        # A Sentinel asks a master for its replicas once in ten seconds.
+        # A Sentinel polls the master for its replicas only every ten seconds.
         self._wait_for_links(replicas)
 
     def _wait_for_links(self, replicas: int) -> None:
@@ -386,24 +386,24 @@ class StackLab(ProxyLab):
             self._start(NodeSpec(name, watched, program="sentinel"))
 
     def _server_of(self, shard: str, node: NodeHandle) -> Server:
-        """What the proxies are told of a shard whose master is at a node."""
+        """Return the proxy configuration entry for a shard with the given master."""
         server = Server(node.host, node.port, 1, shard if self._is_named else "")
         self._labels[text_of(server.label)] = shard
         return server
 
     def reconfigure(self, sentinel: str, arguments: Sequence[str]) -> int:
-        """What the `client-reconfig-script` of a Sentinel does.
+        """Point all proxies at a shard's master. This is the Sentinels' `client-reconfig-script`.
 
-        It asks the Sentinel where the master is. A script that has failed is run again later with
-        its old arguments, and by then another server may be the master.
+        The address comes from the Sentinel, not from the arguments: a failed script is retried
+        later with its old arguments, and by then another server may be the master.
 
         Args:
-            sentinel: whose.
-            arguments: its path, and then `<master-name> <role> <state> <from-ip> <from-port>
-                <to-ip> <to-port>`.
+            sentinel: The name of the Sentinel that runs the script.
+            arguments: The script's path, followed by `<master-name> <role> <state> <from-ip>
+                <from-port> <to-ip> <to-port>`.
 
         Returns:
-            The exit code. With 1, the Sentinel runs it again in half a minute.
+            The exit code. After a 1, the Sentinel retries in 30 seconds.
         """
         shard, client = arguments[1], self._observer(sentinel)
         try:
@@ -415,7 +415,7 @@ class StackLab(ProxyLab):
         return _DONE if all(told) else _TRY_AGAIN
 
     def _tell(self, sentinel: str, proxy: str, shard: str, node: NodeHandle) -> bool:
-        """Let a proxy send the keys of a shard to a node; whether its host could be reached."""
+        """Point a proxy at a shard's new master; return whether its host was reachable."""
         is_cut = not {(sentinel, proxy), (proxy, sentinel)}.isdisjoint(self.cuts)
         if is_cut or self._world.state(proxy) == "crashed":
             return False
@@ -432,7 +432,7 @@ class StackLab(ProxyLab):
         return True
 
     def _opinions(self) -> dict[str, dict[str, Opinion]]:
-        """What each Sentinel thinks of each master: by Sentinel, then by shard."""
+        """Return each Sentinel's view of each master, by Sentinel and then by shard."""
         names = {(each.host, each.port): each.name for each in self.servers}
         return {each.name: self._opinions_of(each, names) for each in self.sentinels}
 
@@ -443,7 +443,7 @@ class StackLab(ProxyLab):
         silent = Opinion(handle.name, handle.host, handle.port, up=False, state=state)
         if state == "running":
             client: Any = self._observer(handle.name)
-            for _ in range(2):  # the connection may be to an earlier run of it
+            for _ in range(2):  # the connection may predate a restart
                 try:
                     return opinions_of(silent, client.sentinel_masters(), names)
                 except redis.ConnectionError:
@@ -458,7 +458,7 @@ class StackLab(ProxyLab):
         members: Sequence[NodeHandle],
         opinions: Mapping[str, Mapping[str, Opinion]],
     ) -> ShardGroup:
-        """A shard now. Without its members, it is only what the Sentinels say of it."""
+        """Return a shard's current state. With no `members`, it has only the Sentinels' views."""
         by_address = {(each.host, each.port): each.name for each in self._members[shard]}
         servers = {proxy: pool.servers[shard] for proxy, pool in self._pools.items()}
         return shard_group(
@@ -470,11 +470,11 @@ class StackLab(ProxyLab):
         )
 
     def _password_of(self, name: str) -> str | None:
-        """What a node asks for; the Sentinels have no password."""
+        """Return the password that a node requires. The Sentinels have none."""
         return None if name.startswith("sentinel-") else self._password
 
 
 def _reconfigure(lab: ref[StackLab], sentinel: str, arguments: Sequence[str]) -> int:
-    """Run a Sentinel's program. Its world knows it, and must not keep the lab alive."""
+    """Run the reconfiguration script through a weak reference, so the lab can be collected."""
     found = lab()
     return _TRY_AGAIN if found is None or found.closed else found.reconfigure(sentinel, arguments)

@@ -1,8 +1,8 @@
-"""The address that the proxies of a lab share, and the keepalived of each proxy's host.
+"""The virtual IP of a lab's proxies, managed by a keepalived model on each proxy's host.
 
-The routers are those of `redislab/ring/vrrp/`, in every world. Their advertisements pass between
-the hosts of the proxies, so a cut stops them. Once a second, each asks its own proxy for a PONG; so
-does the script that lesson 6.2 gives to keepalived.
+All worlds use the VRRP routers from `redislab/ring/vrrp/`. Their advertisements travel between the
+proxy hosts, so a cut blocks them. Once per second, each host checks its own proxy with PING, like
+the keepalived script in lesson 6.2.
 """
 
 from __future__ import annotations
@@ -17,27 +17,27 @@ from redislab.ring.vrrp import Router, Settings, State
 from redislab.worlds.base import OBSERVER, Event, NodeHandle, World
 
 ADDRESS = "address"
-"""The name of the shared address in a lab."""
+"""The name that refers to the virtual IP in a lab."""
 VIRTUAL_ADDRESS = "192.168.200.100"
-"""What the routers call it: no host of a lab has more than the loopback."""
+"""The virtual IP as the routers see it. The lab's hosts really have only loopback addresses."""
 
 CHECK_SECONDS = 1.0
 FALL, RISE = 2, 2
-"""So many checks in a row must fail, or succeed, until it counts."""
+"""The consecutive failed (FALL) or successful (RISE) checks that change a proxy's health."""
 _FIRST_HOST = 11
 
 
 def priority_of(place: int) -> int:
-    """The priority of a proxy, by its place from 0 on.
+    """Return the VRRP priority of the proxy at an index.
 
-    The first one is far ahead: of two that begin at once, the second must hear its advertisement
-    before it takes the address itself.
+    The first proxy is far ahead: when two start at once, the second must receive its advertisement
+    before it claims the address itself.
     """
     return 101 - place if place else 150
 
 
 class _Host:
-    """A proxy's host, as its router sees it."""
+    """The interface through which a VRRP router acts on its proxy's host."""
 
     def __init__(self, keeper: Keeper, name: str) -> None:
         self._keeper = keeper
@@ -48,12 +48,12 @@ class _Host:
         self._keeper.spread(self.name, data)
 
     def take(self) -> None:
-        """Give the host the shared address."""
+        """Assign the virtual IP to this host."""
         self._keeper.holders[self.name] = None
         self._keeper.world.hold(ADDRESS, self.name, holds=True)
 
     def leave(self) -> None:
-        """Take the shared address from the host."""
+        """Remove the virtual IP from this host."""
         self._keeper.holders.pop(self.name, None)
         self._keeper.world.hold(ADDRESS, self.name, holds=False)
 
@@ -62,25 +62,25 @@ class _Host:
         self._keeper.world.announce(ADDRESS, self.name)
 
     def log(self, text: str) -> None:
-        """Write a line into the log."""
+        """Record a keepalived log line as an event."""
         self._keeper.notes.append(Event(self._keeper.world.now, self.name, "keepalived", text))
 
 
 class Keeper:
-    """Lets an address be at one of several proxies.
+    """A virtual IP that fails over between proxies with VRRP.
 
     Args:
-        world: Where the proxies run.
-        proxies: Their names. The first one has the highest priority.
-        options: Of clients that ask a proxy for a PONG.
+        world: The world that the proxies run in.
+        proxies: The proxy names. The first one has the highest priority.
+        options: redis-py options for the health check clients.
         preempts: Whether a proxy of higher priority takes the address back.
-        checks: Whether a proxy that does not answer gives the address up.
-        refresh: Seconds between two gratuitous ARPs; 0 is never.
+        checks: Whether the host of an unresponsive proxy releases the address.
+        refresh: Seconds between gratuitous ARPs; 0 disables the refresh.
 
     Attributes:
-        handle: The shared address.
-        notes: What the routers have logged.
-        holders: The proxies that have the address now, the latest last.
+        handle: The virtual IP as a node handle.
+        events: The routers' log events.
+        holders: The proxies that hold the address, in the order in which they acquired it.
     """
 
     def __init__(
@@ -117,11 +117,11 @@ class Keeper:
         world.run(self._start())
 
     def states(self) -> dict[str, State]:
-        """What each router is."""
+        """Return the VRRP state of each router, by proxy name."""
         return {name: router.state for name, router in self._routers.items()}
 
     def crash(self, name: str) -> None:
-        """The host of a proxy has lost its power."""
+        """Stop the router of a host that lost power, and release its address."""
         self._crashed[name] = None
         self._routers[name].crash()
         if name in self.holders:
@@ -129,7 +129,7 @@ class Keeper:
             self.world.hold(ADDRESS, name, holds=False)
 
     def boot(self, name: str) -> None:
-        """The host of a proxy is there again, if it was gone."""
+        """Restart the router of a host, if it had lost power."""
         if name in self._crashed:
             del self._crashed[name]
             self.world.run(self._boot(name))
@@ -157,7 +157,7 @@ class Keeper:
             self._routers[name].hear(data, self._sources[source])
 
     async def _check(self, name: str) -> None:
-        """Ask a proxy for a PONG again and again, from its own host."""
+        """Ping a proxy periodically, and notify its router when the proxy's health changes."""
         client, router = self._clients[name], self._routers[name]
         loop = asyncio.get_running_loop()
         due, same, is_well = loop.time(), 0, True
@@ -175,9 +175,9 @@ class Keeper:
         try:
             async with asyncio.timeout(CHECK_SECONDS):
                 await client.ping()
-        except Exception:  # whatever it is, this is no PONG
+        except Exception:  # any error is a failed check
             return False
         finally:
-            # Like redis-cli, it connects anew each time.
+            # Use a new connection for each check, like redis-cli.
             await client.connection_pool.disconnect()
         return True

@@ -1,4 +1,4 @@
-"""What a lab with the whole stack knows at one moment: plain data, read off what the nodes tell."""
+"""Snapshots of a `StackLab`: its shards, Sentinels, proxies and virtual IP."""
 
 from __future__ import annotations
 
@@ -16,12 +16,12 @@ _NO_VOTE = (0, "*", 0)
 
 @dataclass(frozen=True, slots=True)
 class ShardGroup:
-    """A shard: a master and its replicas.
+    """The state of a replicated shard: a master and its replicas.
 
     Attributes:
-        name: the name that the Sentinels and the proxies give it.
-        group: its servers, and what each Sentinel thinks of its master.
-        targets: the server that each proxy sends its keys to, by the names of the proxies.
+        name: The shard's name in the Sentinel and proxy configurations.
+        group: Its servers, and each Sentinel's view of its master.
+        targets: The server that each proxy routes the shard's keys to, by proxy name.
     """
 
     name: str
@@ -30,32 +30,32 @@ class ShardGroup:
 
     @property
     def master(self) -> NodeSnapshot:
-        """The server that the Sentinels name."""
+        """The master that the Sentinels report."""
         return self.group.master
 
     @property
     def keys(self) -> int:
-        """How many keys its master has."""
+        """The number of keys on the master."""
         return self.group.master.keys
 
     @property
     def settled(self) -> bool:
-        """Whether all is well: see `SentinelSnapshot.settled`, and every proxy knows its master."""
+        """Whether `SentinelSnapshot.settled` holds and every proxy routes to the master."""
         return self.group.settled and set(self.targets.values()) == {self.group.named}
 
 
 @dataclass(frozen=True, slots=True)
 class StackSnapshot:
-    """The whole stack at one moment.
+    """The state of a `StackLab` at a point in time.
 
     Attributes:
-        time: seconds since the lab began.
-        shards: all shards, in order.
-        proxies: all proxies, in order.
-        holders: the proxies that have the shared address; more than one is a split brain.
-        routers: what the keepalived of each proxy is: "MASTER", "BACKUP", "FAULT" or "INIT".
-        cuts: (from, to) of every cut that the lab has made and not healed.
-        delays: (a, b, seconds one way) of every delay likewise.
+        time: The lab time, in seconds.
+        shards: All shards, in order.
+        proxies: All proxies, in order.
+        holders: The proxies that hold the virtual IP. More than one is a split brain.
+        routers: The keepalived state of each proxy: "MASTER", "BACKUP", "FAULT" or "INIT".
+        cuts: The active cuts, as (from, to).
+        delays: The active delays, as (a, b, one-way seconds).
     """
 
     time: float
@@ -68,12 +68,12 @@ class StackSnapshot:
 
     @property
     def sentinels(self) -> tuple[Opinion, ...]:
-        """The Sentinels, with what they think of the first shard."""
+        """The status of each Sentinel, with its view of the first shard."""
         return self.shards[0].group.sentinels
 
     @property
     def settled(self) -> bool:
-        """Whether all is well: every shard, every proxy, and one of these has the address."""
+        """Whether all shards are settled, all proxies are up, and exactly one holds the IP."""
         return (
             len(self.holders) == 1
             and all(each.settled for each in self.shards)
@@ -82,39 +82,39 @@ class StackSnapshot:
 
     @property
     def ring(self) -> RingSnapshot:
-        """The same as proxies and shards alone: a shard is as its master is."""
+        """This state as a `RingSnapshot`, with each shard represented by its master."""
         masters = [replace(each.master, name=each.name) for each in self.shards]
         shards = tuple(shard_state(each, 1, self.proxies) for each in masters)
         return RingSnapshot(self.time, shards, self.proxies, self.cuts, self.delays)
 
     def shard(self, name: object) -> ShardGroup:
-        """A shard by its name; raises KeyError."""
+        """Return a shard's state by name; raise KeyError if it is unknown."""
         for each in self.shards:
             if each.name == str(name):
                 return each
         raise KeyError(str(name))
 
     def proxy(self, name: object) -> ProxyState:
-        """A proxy by its name or handle; raises KeyError."""
+        """Return a proxy's state by name or handle; raise KeyError if it is unknown."""
         for each in self.proxies:
             if each.name == str(name):
                 return each
         raise KeyError(str(name))
 
     def to_dict(self) -> dict[str, Any]:
-        """As plain data that turns into JSON."""
+        """Return the snapshot as JSON-serializable data."""
         return asdict(self)
 
 
 def opinions_of(
     known: Opinion, masters: Mapping[str, Mapping[str, Any]], names: Mapping[tuple[str, int], str]
 ) -> dict[str, Opinion]:
-    """What a Sentinel thinks of each master, from its SENTINEL MASTERS.
+    """Build a Sentinel's status for each master from its SENTINEL MASTERS reply.
 
     Args:
-        known: who it is.
-        masters: the reply, by the names of the masters.
-        names: of the servers by their addresses.
+        known: The Sentinel's name, address and process state.
+        masters: The reply, by master name.
+        names: The server names by address.
     """
     return {
         service: opinion(known, master, _NO_VOTE, {}, names, {})
@@ -129,14 +129,14 @@ def shard_group(
     opinions: Sequence[Opinion],
     targets: Mapping[str, str],
 ) -> ShardGroup:
-    """A shard from what its servers and the Sentinels tell.
+    """Build a shard's state from the snapshots of its servers and Sentinels.
 
     Args:
-        name: of the shard.
-        time: seconds since the lab began.
-        nodes: its servers.
-        opinions: what each Sentinel thinks of its master.
-        targets: where each proxy sends its keys.
+        name: The name of the shard.
+        time: The lab time, in seconds.
+        nodes: The snapshots of its servers.
+        statuses: Each Sentinel's view of its master.
+        targets: The server that each proxy routes its keys to.
     """
     by_address = {(each.host, each.port): each for each in nodes}
     followers = tuple(follower(each, by_address) for each in nodes if each.role == "slave")

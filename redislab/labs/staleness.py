@@ -1,13 +1,13 @@
-"""How often a read from a replica is out of date: the experiment behind the stale-read meter.
+"""Experiment: measure the fraction of stale reads from a replica.
 
-A writer numbers the versions of a few keys and writes them to the master at random moments; a
-reader reads them from a replica. A read is *stale* if it returns a version older than the latest
-one that the master had acknowledged when the read was sent. Both run on the lab's loop, so the
-experiment is the same in every world.
+A writer writes numbered versions of a few keys to the master at random times, and a reader reads
+them from a replica. A read is *stale* if it returns an older version than the latest one that the
+master had acknowledged when the read was sent. Both run on the lab's event loop, so the experiment
+works the same in every world.
 
-With writes at random moments, `rate` a second to each key, and a replica that is `lag` seconds
-late, a read is stale if its key was written during the last `lag` seconds: with probability
-1 - exp(-rate * lag). `law` is that formula.
+With Poisson writes at `rate` per second and key, and a replica that is `lag` seconds behind, a read
+is stale if its key was written in the last `lag` seconds. The probability is 1 - exp(-rate * lag),
+which `expected_stale_fraction` computes.
 """
 
 from __future__ import annotations
@@ -23,21 +23,21 @@ from redislab.labs.base import Named
 from redislab.labs.replication import ReplicationLab
 from redislab.worlds.base import check_rate
 
-WINDOW_SECONDS = 0.25  # how often `on_window` is told
-_SETTLE_MILLISECONDS = 5000  # how long the replica may take to hear of the beginning
+WINDOW_SECONDS = 0.25  # the interval between `on_window` calls
+_SETTLE_MILLISECONDS = 5000  # how long the initial DELs may take to reach the replica
 
 
 @dataclass(frozen=True, slots=True)
 class Reads:
-    """What was read in a stretch of time.
+    """Stale read statistics for a time interval.
 
     Attributes:
-        seconds: how long it was.
-        reads: how many there were.
-        stale: how many of them were out of date.
-        ages: of each stale read, for how many seconds a newer value had been acknowledged.
-        recent: whether each of the reads was stale, in order.
-        writes: how many writes were acknowledged meanwhile.
+        seconds: The length of the interval.
+        reads: The number of reads.
+        stale: The number of stale reads.
+        ages: For each stale read, the seconds since a newer value had been acknowledged.
+        recent: Whether each read was stale, in order.
+        writes: The number of writes acknowledged in the interval.
     """
 
     seconds: float
@@ -49,16 +49,16 @@ class Reads:
 
     @property
     def share(self) -> float:
-        """The share of stale reads, 0 to 1."""
+        """The fraction of reads that were stale, 0 to 1."""
         return self.stale / self.reads if self.reads else 0.0
 
 
 def law(rate: float, lag: float) -> float:
-    """The share of stale reads that is to be expected.
+    """Return the expected fraction of stale reads.
 
     Args:
-        rate: writes a second to each key, at random moments.
-        lag: seconds by which the replica is late.
+        rate: Writes per second to each key, at random times.
+        lag: The replication lag, in seconds.
     """
     return 1 - exp(-rate * lag)
 
@@ -75,21 +75,21 @@ def stale_reads(
     settle: float = 0.0,
     on_window: Callable[[Reads], object] | None = None,
 ) -> Reads:
-    """Write to the master, read from a replica, and count what was out of date.
+    """Write to the master, read from a replica, and count the stale reads.
 
     Args:
-        lab: a master and its replicas.
-        replica: which one to read from; None is the first.
-        seconds: how long.
-        write_rate: writes a second, spread at random over time and over the keys.
-        read_rate: reads a second, at a steady rate, of random keys.
-        keys: how many keys.
-        wait: if not 0, a write counts as acknowledged when so many replicas have it (WAIT).
-        settle: seconds of writing before the first read; the law holds from the lag on.
-        on_window: told of every stretch of `WINDOW_SECONDS` as it ends.
+        lab: A master and its replicas.
+        replica: The replica to read from. None means the first one.
+        seconds: How long to read.
+        write_rate: Writes per second, spread randomly over time and over the keys.
+        read_rate: Reads per second, at a steady rate, of random keys.
+        keys: The number of keys.
+        wait: If not 0, a write counts as acknowledged once this many replicas have it (WAIT).
+        settle: Seconds of writing before the first read. The formula needs at least the lag.
+        on_window: Called with the statistics of each `WINDOW_SECONDS` interval as it ends.
 
     Raises:
-        redis.RedisError: a node does not answer.
+        redis.RedisError: A node does not respond.
     """
     check_rate(write_rate, "writes")
     check_rate(read_rate, "reads")
@@ -100,7 +100,7 @@ def stale_reads(
 
 
 class _Experiment:
-    """The versions that were acknowledged, and what was read."""
+    """The state of one stale read experiment: the acknowledged versions and the read results."""
 
     def __init__(
         self, seed: int, keys: int, wait: int, on_window: Callable[[Reads], object] | None
@@ -109,7 +109,7 @@ class _Experiment:
         self.keys = keys
         self.wait = wait
         self.on_window = on_window
-        # Of each key, when each of its versions was acknowledged; version 0 is no value.
+        # For each key, the acknowledgment time of each version. Version 0 means no value.
         self.acknowledged: list[list[float]] = [[0.0] for _ in range(keys)]
         self.ages: list[float] = []
         self.recent: list[bool] = []
@@ -184,7 +184,7 @@ class _Experiment:
             reads, stale, writes = len(self.recent), len(self.ages), self.writes
 
     def _reads(self, reads: int, stale: int, writes: int, seconds: float) -> Reads:
-        """What was read since there had been so many reads."""
+        """Return the statistics since the counters had the given values."""
         return Reads(
             seconds,
             len(self.recent) - reads,

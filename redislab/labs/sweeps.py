@@ -1,14 +1,14 @@
-"""What the settings of a Sentinel do, found by trying them out in many labs.
+"""Experiments that measure the effect of Sentinel settings with parameter sweeps.
 
-Two questions pull in opposite directions. How long is it from the death of a master until clients
-write again (`take_over`)? And how often is a master replaced that was alive (`false_alarms`)? The
-sweeps ask them for several values of `down-after-milliseconds`, of the quorum and of the number of
-Sentinels, each in a simulation of its own; `take_over` works in every world.
+Two goals conflict: a short time from a master's failure until clients can write again
+(`measure_failover`), and few failovers of a master that is alive (`false_alarms`). The sweeps
+measure both for several values of `down-after-milliseconds`, the quorum and the number of
+Sentinels, each in its own simulation. `measure_failover` works in every world.
 
-Trouble comes in three kinds, which differ in who sees it. The master stands still for a moment, as
-it does while its machine swaps or a slow command runs: all Sentinels see it. The link between the
-master and one Sentinel lets nothing through for as long: that one sees it. Every such link does so
-now and then: each Sentinel sees it, at moments of its own.
+There are three kinds of transient faults, which differ in which Sentinels see them. With "stalls",
+the master pauses briefly, as it does while swapping or running a slow command, and all Sentinels
+see it. With "one link", the link between the master and one Sentinel is cut for as long. With "all
+links", every such link is cut, each at independent times.
 """
 
 from __future__ import annotations
@@ -30,16 +30,16 @@ T = TypeVar("T")
 Trouble = Literal["none", "stalls", "one link", "all links"]
 
 CALM = Faults()
-# Every message takes up to 0.1 s longer, as it does where a network is full.
+# Every message takes up to 0.1 s longer, as on a congested network.
 JITTER = Faults(jitter_seconds=0.1)
 STALL_SECONDS = 1.5
-# A master that was replaced and comes back is a replica some ten seconds later.
+# A replaced master that comes back is demoted to a replica about ten seconds later.
 GAP_SECONDS = 12.0
 WRITES_PER_SECOND = 20.0
 _LOOK_SECONDS = 0.05
 _MASTER = "the master"
-# Housekeeping of servers that nobody loads, and a journal that nobody reads, cost time only. (A
-# journal that forgets at every message looks through all its events each time.)
+# Cron work on idle servers and an unread journal only slow the simulation down. (A journal that
+# evicts on every message scans all of its events each time.)
 _LEAN: dict[str, Any] = {
     "config": {"hz": "1"},
     "sentinel_config": {"hz": "1"},
@@ -49,16 +49,16 @@ _LEAN: dict[str, Any] = {
 
 @dataclass(frozen=True, slots=True)
 class TakeOver:
-    """A master that went away and was replaced; all times in seconds since it went.
+    """The milestones of a Sentinel failover, in seconds since the master failed.
 
     Attributes:
-        down_after_ms: the setting that it was tried with.
-        noticed: the first Sentinel took it to be down, `+sdown`.
-        agreed: the first one knew that enough of them do, `+odown`.
-        elected: the one that carried it through was elected, `+elected-leader`.
-        promoted: that one saw that the replica is a master now, `+promoted-slave`.
-        switched: the first Sentinel names the new master to clients, `+switch-master`.
-        served: a client that kept trying had its first write acknowledged by the new master.
+        down_after_ms: The `down-after-milliseconds` setting.
+        noticed: The first Sentinel considered the master down (`+sdown`).
+        agreed: The first Sentinel saw a quorum (`+odown`).
+        elected: The Sentinel that completed the failover was elected (`+elected-leader`).
+        promoted: That leader saw the replica become a master (`+promoted-slave`).
+        switched: The first Sentinel began reporting the new master (`+switch-master`).
+        served: The new master acknowledged the first write of a retrying client.
     """
 
     down_after_ms: int
@@ -72,17 +72,17 @@ class TakeOver:
 
 @dataclass(frozen=True, slots=True)
 class Alarms:
-    """What Sentinels made of trouble while every server was alive.
+    """The Sentinels' reactions to transient faults while every server was alive.
 
     Attributes:
-        trouble: of which kind.
-        down_after_ms: a setting, as the next two.
-        quorum: how many had to agree.
-        sentinels: how many there were.
-        seconds: how long it went on, on the lab's clock.
-        s_downs: lines `+sdown` about a master, of all Sentinels together.
-        o_downs: lines `+odown`, likewise.
-        switches: how often another server became the master.
+        trouble: The kind of transient fault.
+        down_after_ms: The `down-after-milliseconds` setting.
+        quorum: The quorum.
+        sentinels: The number of Sentinels.
+        seconds: The duration of the experiment, in lab time.
+        s_downs: The number of `+sdown` events about a master, over all Sentinels.
+        o_downs: The number of `+odown` events, over all Sentinels.
+        switches: The number of promotions.
     """
 
     trouble: Trouble
@@ -95,19 +95,19 @@ class Alarms:
     switches: int
 
     def per_hour(self, count: int) -> float:
-        """How often in an hour, of something that was counted here."""
+        """Convert a count from this experiment into a rate per hour."""
         return count * 3600 / self.seconds
 
 
 @dataclass(frozen=True, slots=True)
 class Moving:
-    """Replicas on their way to a new master.
+    """The availability of replicas while they resync with a new master.
 
     Attributes:
-        parallel_syncs: the setting.
-        seconds: from the beginning of the failover to `+failover-end`.
-        times: of the looks, in seconds since the beginning.
-        away: how many replicas answered no read, at each look.
+        parallel_syncs: The `parallel-syncs` setting.
+        seconds: The time from the start of the failover to `+failover-end`.
+        times: The sample times, in seconds since the start.
+        away: The number of replicas that could not serve a read, at each sample.
     """
 
     parallel_syncs: int
@@ -119,18 +119,19 @@ class Moving:
 def take_over(
     lab: SentinelLab, *, hangs: bool = False, harm: Callable[[str], object] | None = None
 ) -> TakeOver:
-    """Let the master go away, and wait until another server takes writes.
+    """Fail the master, wait until a new one accepts writes, and return the timeline.
 
-    The client begins to write when a leader is elected: before, it could only fail.
+    The client starts writing once a leader is elected, because earlier writes could only fail.
 
     Args:
-        lab: in any world; all is well in it.
-        hangs: the master stands still instead of being killed.
-        harm: is called with the name of the first leader as soon as it is elected; after that
-            another one has to be.
+        lab: A healthy lab in any world.
+        hangs: Pause the master instead of killing it.
+        fail_leader: Called with the name of the first leader as soon as it is elected. It must
+            disable that leader, because the function then waits for another one.
 
     Raises:
-        TimeoutError: nobody took over in three times `failover-timeout` and `down-after`.
+        TimeoutError: No failover completed within three times the sum of `failover-timeout` and
+            `down-after-milliseconds`, plus 30 seconds.
     """
     asked: Any = lab.sentinel_client(decode_responses=True)
     settings = asked.sentinel_master(lab.service)
@@ -147,7 +148,7 @@ def take_over(
         found = [each for each in lab.told() if each.kind == kind and each.time >= gone]
         return sorted((each for each in found if each.node != but), key=lambda each: each.time)
 
-    # A PING may have been unanswered for a second at most.
+    # The oldest unanswered PING can be at most a second old at this point.
     lab.run_for(max(0.0, down_after_ms / 1000 - 1))
     leader = _wait(lab, lambda: told("+elected-leader"), ends)[0].node
     if harm is not None:
@@ -179,17 +180,17 @@ def take_overs(
     faults: Faults = CALM,
     **setup: Any,
 ) -> list[TakeOver]:
-    """One in a simulation of its own for each setting and each seed.
+    """Measure a failover for each setting and seed, each in its own simulation.
 
-    The master goes away at a random moment: how long ago it last answered a PING is half of the
-    chance that there is in it.
+    The master fails at a random time, because the time since its last PING reply accounts for half
+    of the variation.
 
     Args:
-        down_after_ms: the settings to try.
-        seeds: of the simulations.
-        hangs: the master stands still instead of being killed.
-        faults: of the network.
-        setup: further options of `SentinelLab`.
+        down_after_ms: The settings to try.
+        seeds: The seeds of the simulations.
+        hangs: Pause the master instead of killing it.
+        faults: The network faults.
+        setup: Additional arguments for `SentinelLab`.
     """
     seeds = tuple(seeds)
     found = []
@@ -212,19 +213,19 @@ def false_alarms(
     seed: int = 0,
     **setup: Any,
 ) -> Alarms:
-    """Make trouble for a while, kill nobody, and count what the Sentinels made of it.
+    """Inject transient faults without killing any node, and count the Sentinels' reactions.
 
     Args:
-        trouble: of which kind; with "none" there is none, for as long.
-        down_after_ms: the setting, as the next two.
-        quorum: how many have to agree.
-        sentinels: how many there are.
-        stalls: how often the master stands still, or a link lets nothing through: once in
-            `GAP_SECONDS`.
-        stall_seconds: for how long on average. Lengths are exponential: those longer than twice
-            the average are 14 %, those longer than four times as much 2 %.
-        seed: of everything. The same seed makes the same trouble, whatever the settings are.
-        setup: further options of `SentinelLab`.
+        trouble: The kind of transient fault. "none" runs for the same time without any.
+        down_after_ms: The `down-after-milliseconds` setting.
+        quorum: The quorum.
+        sentinels: The number of Sentinels.
+        stalls: The number of pauses of the master, or of cuts per link: one in every
+            `STALL_INTERVAL_SECONDS`.
+        stall_seconds: Their mean duration. Durations are exponential: 14% exceed twice the mean,
+            and 2% exceed four times the mean.
+        seed: The random seed. The same seed produces the same faults for all settings.
+        setup: Additional arguments for `SentinelLab`.
     """
     settings = {"down_after_ms": down_after_ms, "quorum": quorum, "sentinels": sentinels}
     moments: list[tuple[float, str, bool]] = []
@@ -233,7 +234,7 @@ def false_alarms(
         for where in _places(lab, trouble):
             for at, length in stalls_of(f"{where}/{seed}", stalls, stall_seconds):
                 moments += [(at, where, True), (at + length, where, False)]
-        hit: dict[str, str] = {}  # the master that each trouble under way was made for
+        hit: dict[str, str] = {}  # the master at the start of each active fault
         for at, where, begins in sorted(moments):
             lab.run_for(began + at - lab.now)
             if begins:
@@ -244,10 +245,10 @@ def false_alarms(
 
 
 def stalls_of(seed: str, count: int, mean: float) -> Iterator[tuple[float, float]]:
-    """When each stall begins, one in each `GAP_SECONDS`, and how long it is, in seconds.
+    """Yield the start and duration of each stall, one per `STALL_INTERVAL_SECONDS`.
 
-    The lengths are those that divide an exponential distribution evenly, in random order: so few
-    of them are as good as many that are drawn. None is so long that it meets the next one.
+    The durations are evenly spaced quantiles of an exponential distribution, shuffled, so a few
+    represent it as well as many random samples. They are capped so that stalls never overlap.
     """
     random = Random(f"stalls/{seed}")
     lengths = [-mean * log(1 - (at + 0.5) / count) for at in range(count)]
@@ -258,10 +259,10 @@ def stalls_of(seed: str, count: int, mean: float) -> Iterator[tuple[float, float
 
 
 def noticed_share(down_after_ms: int, mean: float = STALL_SECONDS) -> float:
-    """The share of exponential stalls of the master that a Sentinel is to be expected to notice.
+    """Return the expected fraction of exponentially distributed stalls that a Sentinel detects.
 
-    A stall is noticed if the first PING in it, which comes up to a second after it began, stays
-    unanswered for longer than down-after: if it lasts longer than that and the wait for the PING.
+    The first PING in a stall comes up to a second after it begins. The stall is detected if that
+    PING stays unanswered for longer than `down-after-milliseconds`.
     """
     longer = exp(-down_after_ms / 1000 / mean)
     period = min(1.0, down_after_ms / 1000)
@@ -278,22 +279,21 @@ def noticed_together(
     calm_seconds: float = 2.0,
     seed: int = 0,
 ) -> tuple[int, ...]:
-    """Count how often at least one, two, three ... Sentinels take a master to be down together.
+    """Count how often at least 1, 2, 3, ... Sentinels consider the master down at the same time.
 
-    This is what a quorum of one, two, three ... would act on. The master has no replica here, so
-    nobody can act, and the same trouble counts for every quorum.
+    These are the events that a quorum of 1, 2, 3, ... would act on. The master has no replica, so
+    no failover happens, and the same faults count for every quorum.
 
     Args:
-        trouble: of which kind; "all links" harms each link by itself.
-        count: how often the master stands still, or all links together let nothing through.
-        down_after_ms: the setting.
-        sentinels: how many there are.
-        stall_seconds: for how long on average; lengths are exponential.
-        calm_seconds: how long a place is left alone on average after each trouble, at least half
-            of it.
-        seed: of everything.
+        trouble: The kind of transient fault. "all links" cuts each link independently.
+        count: The number of pauses of the master, or of cuts over all links.
+        down_after_ms: The `down-after-milliseconds` setting.
+        sentinels: The number of Sentinels.
+        stall_seconds: The mean duration of a fault. Durations are exponential.
+        calm_seconds: The mean gap between two faults on one target; the minimum is half of it.
+        seed: The random seed.
     """
-    # With a quorum that is never reached they do nothing but watch.
+    # With an unreachable quorum, the Sentinels only monitor.
     settings = {"down_after_ms": down_after_ms, "sentinels": sentinels, "quorum": sentinels + 1}
     with warnings.catch_warnings():
         warnings.simplefilter("ignore")  # the lab warns of such a quorum
@@ -328,7 +328,7 @@ def noticed_together(
 
 
 def lost_leaders(failover_timeout_ms: Iterable[int], *, seed: int = 0) -> list[TakeOver]:
-    """A take-over for each setting whose first leader is killed as soon as it is elected."""
+    """Measure a failover for each timeout, killing the first leader as soon as it is elected."""
     found = []
     for setting in failover_timeout_ms:
         with _lab(seed, CALM, down_after_ms=1000, failover_timeout_ms=setting) as lab:
@@ -344,17 +344,17 @@ def move_replicas(
     watch_seconds: float = 10.0,
     seed: int = 0,
 ) -> Moving:
-    """Put a replica in the place of a master that is alive, and count who answers meanwhile.
+    """Force a failover of a live master, and count the unavailable replicas during the resync.
 
-    A client writes to the old master all the time, so the others have bytes that the promoted one
-    has not: each needs a full copy of its data. They are told not to answer with old data.
+    A client keeps writing to the old master, so the other replicas get ahead of the promoted one,
+    and each needs a full sync. They are configured not to serve stale data.
 
     Args:
-        parallel_syncs: how many are sent to the new master at the same time.
-        replicas: how many there are beside the one that is promoted.
-        copy_seconds: how long the network takes for one copy.
-        watch_seconds: how long to look on at most; less if the failover is over.
-        seed: of everything.
+        parallel_syncs: The number of replicas that may sync with the new master at the same time.
+        replicas: The number of replicas besides the promoted one.
+        copy_seconds: The time that the network needs to transfer the data set once.
+        watch_seconds: The maximum time to sample. Sampling stops when the failover ends.
+        seed: The random seed.
     """
     values, size = 200, 1000
     config = {**_LEAN["config"], "replica-serve-stale-data": "no"}
@@ -382,13 +382,13 @@ def move_replicas(
 
 
 def _lab(seed: int, faults: Faults, **setup: Any) -> SentinelLab:
-    """A simulation that is cheap to run, and soon tries again what came to nothing."""
+    """Create a simulated lab that is cheap to run and retries failed failovers quickly."""
     options: dict[str, Any] = {"replicas": 1, "failover_timeout_ms": 5000, **_LEAN, **setup}
     return SentinelLab(world="sim", seed=seed, faults=faults, **options)
 
 
 def _answers(client: redis.Redis) -> bool:
-    """Whether a replica answers a read."""
+    """Return whether a replica serves a read."""
     try:
         client.get("key:0")
     except redis.RedisError:
@@ -397,13 +397,13 @@ def _answers(client: redis.Redis) -> bool:
 
 
 def _places(lab: SentinelLab, trouble: Trouble) -> list[str]:
-    """Where trouble is made: at "the master", or between it and the Sentinels that are named."""
+    """Return the targets of a fault: the master, or the Sentinels whose link to it is cut."""
     links = [each.name for each in lab.sentinels]
     return {"none": [], "stalls": [_MASTER], "one link": links[:1], "all links": links}[trouble]
 
 
 def _trouble(lab: SentinelLab, where: str, master: str, *, begins: bool) -> None:
-    """Let it begin or end."""
+    """Start or end a pause of the master, or a cut between the master and a Sentinel."""
     if where == _MASTER:
         (lab.pause if begins else lab.resume)(master)
     elif begins:
@@ -435,7 +435,7 @@ def _wait(
     *,
     every: float = _LOOK_SECONDS,
 ) -> Sequence[T]:
-    """Let time pass until there is something; raises TimeoutError when it is over."""
+    """Run the lab until `find` returns a nonempty result; raise TimeoutError at the deadline."""
     while not (found := find()):
         if lab.now >= ends:
             raise TimeoutError(f"nobody has taken over by {lab.now:.1f} s: {lab.snapshot()}")

@@ -1,4 +1,4 @@
-"""A lab as a notebook shows it: a table of its nodes."""
+"""Render a lab's nodes as an HTML table for notebooks."""
 
 from __future__ import annotations
 
@@ -9,11 +9,11 @@ from redislab.worlds.base import NodeHandle
 
 
 def table_html(caption: str, nodes: Iterable[tuple[NodeHandle, str]]) -> str:
-    """The table.
+    """Return an HTML table with the name, address and state of each node.
 
     Args:
-        caption: what stands above it, as HTML.
-        nodes: each node, and its state.
+        caption: The table caption, as HTML.
+        nodes: Pairs of a node and its state.
     """
     rows = "".join(
         f"<tr><td>{escape(handle.name)}</td><td>{escape(handle.host)}:{handle.port}</td>"

@@ -1,4 +1,4 @@
-"""Speaking RESP to a node without a client library: `lab.cli`, `lab.exchange` and `%redis`."""
+"""A minimal RESP client for `lab.cli`, `lab.exchange` and `%redis`."""
 
 from __future__ import annotations
 
@@ -15,17 +15,17 @@ from redislab.wire.resp import bulks
 from redislab.worlds.base import Address, NodeHandle, World
 
 REPLY_TIMEOUT_S = 10.0
-SILENCE_S = 0.05  # a node that says nothing for so long has said all it will
+SILENCE_S = 0.05  # a reply counts as complete after this much silence
 CHUNK_BYTES = 65536
 
 
 class Talk:
-    """A connection to a node that is kept, as one redis-cli keeps it.
+    """A persistent connection to a node that behaves like a redis-cli session.
 
     Args:
-        node: whom to talk to.
-        password: what redis-cli's -a takes.
-        timeout_s: how long a reply may take; None is forever.
+        node: The node to connect to.
+        password: The password, like `redis-cli -a`.
+        timeout_s: The time that a reply may take. None sets no limit.
     """
 
     def __init__(
@@ -42,11 +42,11 @@ class Talk:
         self._parser = ReplyParser()
 
     async def ask(self, words: Sequence[bytes]) -> Reply:
-        """Send a request and return its reply; connects again if the connection is gone.
+        """Send a request and return its reply, reconnecting first if necessary.
 
         Raises:
-            ConnectionError: nobody listens, or the node hung up before it answered.
-            TimeoutError: no answer came in time.
+            ConnectionError: The connection was refused, or closed before the reply.
+            TimeoutError: No reply arrived in time.
         """
         try:
             async with asyncio.timeout(self.timeout_s):
@@ -58,7 +58,7 @@ class Talk:
             raise
 
     async def answer(self, command: str) -> str:
-        """What redis-cli prints for a command line."""
+        """Run a command line and return the reply as redis-cli would print it."""
         words = split_words(command.strip().encode())
         if words is None:
             return "Invalid argument(s)"
@@ -73,7 +73,7 @@ class Talk:
             return f"Error: {str(failure) or 'no answer'}"
 
     async def close(self) -> None:
-        """Hang up; the next request connects again."""
+        """Close the connection. The next request reconnects."""
         if self._streams is not None:
             self._streams[1].close()
             self._streams = None
@@ -82,7 +82,7 @@ class Talk:
         self._parser = ReplyParser()
         self._streams = await asyncio.open_connection(self.node.host, self.node.port)
         if self.password is not None:
-            # If it is the wrong one, the reply to the next command says so, as in redis-cli.
+            # A wrong password shows up in the reply to the next command, as in redis-cli.
             await self._request([b"AUTH", self.password.encode()])
 
     async def _request(self, words: Sequence[bytes]) -> Reply:
@@ -99,14 +99,14 @@ class Talk:
 
 @singledispatch
 def talk_to(_lab: object, node: NodeHandle) -> Talk:
-    """A connection to a lab's node. Labs whose nodes need a login or TLS register their own."""
+    """Return a connection to a lab's node. Labs that need a login or TLS register an overload."""
     return Talk(node)
 
 
 async def answer_once(node: NodeHandle, password: str | None, command: str) -> str:
-    """What redis-cli prints for one command line, on a connection of its own.
+    """Run one command line on a new connection, and return redis-cli's output.
 
-    It waits for the reply as long as that takes, as redis-cli does.
+    Like redis-cli, it waits for the reply without a timeout.
     """
     talk = Talk(node, password, timeout_s=None)
     try:
@@ -118,7 +118,7 @@ async def answer_once(node: NodeHandle, password: str | None, command: str) -> s
 async def exchange(
     node: NodeHandle, data: bytes, wait_s: float, silence_s: float = SILENCE_S
 ) -> bytes:
-    """Send bytes on a new connection; return what comes until silence or the end."""
+    """Send bytes on a new connection, and return what arrives until silence or EOF."""
     streams = await asyncio.open_connection(node.host, node.port)
     return await exchange_over(*streams, data, wait_s, silence_s)
 
@@ -145,19 +145,19 @@ async def exchange_over(
 
 
 def read_all(world: World, at: str, address: Address, timeout_s: float) -> bytes:
-    """Everything that a node says to who connects, until it hangs up.
+    """Connect to an address and return everything that it sends until EOF.
 
     Args:
-        world: whose node it is.
-        at: the host to connect from.
-        address: what to connect to.
-        timeout_s: how long it may be silent.
+        world: The world that the node runs in.
+        at: The host to connect from.
+        address: The address to connect to.
+        timeout_s: The connect and read timeout, in seconds.
 
     Raises:
-        OSError: nobody listens, or it fell silent.
+        OSError: The connection was refused or timed out.
     """
     options: dict[str, Any] = {"socket_timeout": timeout_s, "socket_connect_timeout": timeout_s}
-    options["driver_info"] = None  # redis-py looks it up in files, and nobody is told
+    options["driver_info"] = None  # never sent, so skip redis-py's slow lookup in files
     kind: Any = world.connections(at, options)
     host, port = address
     sock = kind(host=host, port=port, **options)._connect()

@@ -1,4 +1,4 @@
-"""The part of every lab that lets time pass, and that runs a user's code on the lab's clock."""
+"""Time control for labs: advance the clock, wait, schedule calls and run code in lab time."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ if TYPE_CHECKING:
 
 T = TypeVar("T")
 
-# How often `wait_until` looks.
+# The default polling interval of `wait_until`.
 LOOK_SECONDS = 0.05
 _LEAST_LOOK_SECONDS = 0.001
 
@@ -32,14 +32,14 @@ class TimedLab(ABC):
 
     @property
     def now(self) -> float:
-        """Seconds since the lab began: virtual ones in "sim", real ones elsewhere."""
+        """The lab time: seconds since the lab started, virtual in "sim" and real elsewhere."""
         return self._record.now
 
     def run(self, coroutine: Coroutine[Any, Any, T], timeout: float | None = None) -> T:
-        """Run a coroutine on the lab's loop, and return its result.
+        """Run a coroutine on the lab's event loop, and return its result.
 
         Raises:
-            TimeoutError: The coroutine was not done within `timeout` seconds of the lab's clock.
+            TimeoutError: The coroutine did not finish within `timeout` seconds of lab time.
         """
         argument: Any = coroutine
         if not iscoroutine(argument):
@@ -49,24 +49,24 @@ class TimedLab(ABC):
             if timeout is not None and math.isnan(timeout):
                 check_span(timeout, "timeout")
         except (RuntimeError, RuntimeWarning, TypeError, ValueError):
-            coroutine.close()  # else Python complains that nobody has awaited it
+            coroutine.close()  # avoid the "never awaited" warning
             raise
         with progress.timed("running a coroutine", lambda: self.now):
             return world.run(coroutine, None if timeout == math.inf else timeout)
 
     def run_for(self, seconds: float) -> None:
-        """Let this many seconds pass. "sim" takes only as long as its nodes have work to do.
+        """Run the lab for a number of seconds. "sim" skips idle time, so it is usually faster.
 
         Raises:
-            ValueError: It is more than 30 days.
+            ValueError: The duration exceeds 30 days.
         """
         with self._running_for(seconds):
             self._world.run_for(seconds)
 
     def run_until(self, moment: float) -> None:
-        """Let time pass until the lab's clock shows a moment, in seconds since the lab began.
+        """Run the lab until `now` reaches the given time, in seconds since the lab started.
 
-        In "sim" the clock then shows exactly this moment, while adding a span to `now` may round.
+        In "sim", the clock then shows exactly this time, whereas `run_for` may add rounding errors.
         """
         with self._running_until(moment):
             if moment > self.now:
@@ -75,7 +75,7 @@ class TimedLab(ABC):
     def wait_until(
         self, condition: Callable[[Any], bool], timeout: float, *, every: float = LOOK_SECONDS
     ) -> Any:
-        """Let time pass until a condition holds, and return the snapshot for which it does.
+        """Run the lab until a condition holds, and return the snapshot that satisfies it.
 
             lab.wait_until(lambda now: now.master.up, timeout=60)
 
@@ -109,14 +109,14 @@ class TimedLab(ABC):
                 self.run_for(min(step, max(0.0, ends - self.now)))
 
     def after(self, seconds: float, action: Callable[..., object], *args: Any) -> None:
-        """Call a function after some seconds: `lab.after(5, lab.pause, "redis-1")`.
+        """Schedule a function call after a delay: `lab.after(5, lab.pause, "redis-1")`.
 
-        The function may do whatever a cell may do, and may wait. In "sim" it is called while time
-        passes, in the middle of `run_for` for example. Elsewhere it runs in a thread. If it fails,
-        its traceback is printed.
+        The function can do anything that a cell can, and may block. In "sim", it is called while
+        the lab runs, for example during `run_for`. Elsewhere it runs in a thread. If it raises an
+        exception, the traceback is printed.
 
         Raises:
-            TypeError: The action is not a function; `lab.pause("redis-1")` is the result of a call.
+            TypeError: The action is not callable, such as the result of `lab.pause("redis-1")`.
         """
         argument: Any = action
         if not callable(argument):
@@ -129,22 +129,22 @@ class TimedLab(ABC):
             try:
                 context.run(action, *args)
             except Exception:
-                if not self.closed:  # else it was closed meanwhile
+                if not self.closed:  # errors are expected once the lab is closed
                     traceback.print_exc()
 
-        # What is under way by then is none of its business.
+        # Capture the context now, so the call does not inherit that of whatever is running then.
         context = copy_context()
         self._world.put_off(seconds, act)
 
     def clock(self) -> AbstractContextManager[None]:
-        """Run your own code on the lab's clock, within a `with` block.
+        """Return a context manager that runs your own code on the lab's clock.
 
             with lab.clock():
                 client.set("code", "1234", ex=60)
                 time.sleep(61)  # returns at once in "sim"
                 assert client.get("code") is None
 
-        In "sim", `time.sleep` lets the simulation run, and `time.time`, `time.monotonic`,
+        In "sim", `time.sleep` advances the simulation, and `time.time`, `time.monotonic`,
         `time.perf_counter` and `datetime.now` read its clock. That includes functions that a module
         has imported by name, but not one stored earlier in a local variable, an attribute or a
         default argument (`sched.scheduler()` is covered). Other threads keep the real clock, and
@@ -166,24 +166,24 @@ class TimedLab(ABC):
 
     @abstractmethod
     def snapshot(self) -> Any:
-        """What the nodes report about themselves now."""
+        """Query the nodes and return their current state."""
 
     @property
     @abstractmethod
     def _world(self) -> World:
-        """The world, as long as the lab is open."""
+        """The world. Accessing it fails once the lab is closed."""
 
     @property
     @abstractmethod
     def _record(self) -> Record:
-        """What is known of the world, also when the lab is closed."""
+        """The world's read-only state, which is still available after the lab is closed."""
 
     def _running_for(self, seconds: float) -> progress.Progress:
-        """Validate a span that is about to pass, and return the block that shows its progress."""
+        """Validate a duration, and return a context manager that shows the progress of the run."""
         return progress.timed("running", lambda: self.now, check_duration(seconds))
 
     def _running_until(self, moment: float) -> progress.Progress:
-        """The same for the span up to a moment, which may be in the past."""
+        """Like `_running_for`, for the duration until a lab time, which may be in the past."""
         check_moment(moment)
         span = 0.0 if moment <= self.now else moment - self.now
         check_duration(span, "the time until that moment")

@@ -1,6 +1,6 @@
-"""What one would type into redis-cli, for a lab: the commands of `%redis` and `%%redis`.
+"""Run redis-cli input against a notebook's lab: the implementation of `%redis` and `%%redis`.
 
-`magics.py` gives them to IPython; a page, which has no IPython, runs them itself.
+`magics.py` registers it with IPython. A book page has no IPython and calls it directly.
 """
 
 from __future__ import annotations
@@ -12,14 +12,14 @@ from redislab.labs.talk import talk_to
 
 
 class NoLabError(LookupError):
-    """A notebook has no open lab to speak to."""
+    """The notebook has no open lab to send commands to."""
 
 
 def find_lab(namespace: Mapping[str, object]) -> Lab:
-    """The open lab of a notebook: the variable `lab`, else the one made last.
+    """Return a notebook's open lab: the variable `lab`, or else the last one defined.
 
     Raises:
-        NoLabError: there is none.
+        NoLabError: There is no open lab.
     """
     preferred = namespace.get("lab")
     if isinstance(preferred, Lab) and not preferred.closed:
@@ -40,9 +40,9 @@ def one_command(lab: Lab, command: str) -> str:
 
 
 def session(lab: Lab, node: str, commands: str) -> Iterator[str]:
-    """Send a command a line over one connection; yield each with its prompt and its answer.
+    """Run one command per line on one connection, and yield each with its prompt and reply.
 
-    Lines that are empty or begin with # are left out. Without a name it is the lab's first node.
+    Empty lines and lines that start with # are skipped. An empty `node` means the first node.
     """
     handle = lab.find(node or None)
     talk = talk_to(lab, handle)

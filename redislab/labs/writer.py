@@ -1,10 +1,10 @@
-"""A client that writes numbered keys through failovers, and knows what became of each write.
+"""A Sentinel client that writes numbered keys through failovers and explains lost writes.
 
-It is a stock redis-py client that asks the Sentinels who the master is. Every write is a key of its
-own with its number as the value, so the data of the master at the end say which acknowledged writes
-are left. What was lost, was lost in one of the ways that the documentation of Sentinel and of
-replication admits, or something is wrong; which way it was, follows from who acknowledged the
-write, and from when which server became the master, as the servers' logs tell.
+It is a stock redis-py client that discovers the master through the Sentinels. Each write uses its
+own key with its number as the value, so the final master's data shows which acknowledged writes
+survived. Every loss should have one of the causes that the Sentinel and replication documentation
+describes; anything else is a bug. The cause is derived from the server that acknowledged the write
+and from the history of masters in the logs.
 """
 
 from __future__ import annotations
@@ -30,20 +30,20 @@ Reason = Literal[
     "unexplained",
 ]
 
-# Valkey says PRIMARY.
+# Valkey logs PRIMARY instead of MASTER.
 _PROMOTED = re.compile(r"\d+:[A-Z] [^*#]*[*#] (?:MASTER|PRIMARY) MODE enabled")
 _DEMOTED = re.compile(r"\d+:[A-Z] [^*#]*[*#] REPLICAOF (\S+) enabled")
 
 
 @dataclass(frozen=True, slots=True)
 class Reign:
-    """A server is the master.
+    """A period during which one server was the master.
 
     Attributes:
-        since: since when, in seconds of the lab's clock.
-        node: which one.
-        until: when it was told to follow another one; infinity if it never was.
-        then: which one; empty if it never was.
+        since: The start, in seconds of lab time.
+        node: The name of the server.
+        until: The time at which it was demoted to a replica; infinity if it never was.
+        then: The name of its new master after the demotion; empty if it was never demoted.
     """
 
     since: float
@@ -54,15 +54,15 @@ class Reign:
 
 @dataclass(frozen=True, slots=True)
 class Lost:
-    """An acknowledged write that is gone.
+    """An acknowledged write that was lost, and the cause.
 
     Attributes:
-        key: its key.
-        acknowledged: when, in seconds of the lab's clock.
-        node: by which server.
-        reason: which of the known ways it was lost in.
-        successor: the server that took the place of that one; empty for none.
-        since: since when.
+        key: The key.
+        acknowledged: The lab time of the acknowledgment, in seconds.
+        node: The server that acknowledged it.
+        reason: The cause of the loss.
+        successor: The server that replaced that one as the master; empty for none.
+        since: The lab time at which the successor became the master.
     """
 
     key: str
@@ -85,14 +85,14 @@ class Lost:
 
 
 class Writer(NumberedWriter):
-    """A client that asks the Sentinels who the master is, and writes there until it is stopped.
+    """A client that discovers the master through the Sentinels and writes until it is stopped.
 
     Args:
-        lab: whose Sentinels it asks.
-        name: of the writer: its keys begin with it.
-        rate: writes a second; after a silence it does not make up for what it could not write.
-        at: the host that it lives on.
-        options: of the client; see `SentinelLab.async_client`.
+        lab: The lab to write to.
+        name: The writer's name, used as the key prefix.
+        rate: Writes per second. The writer does not catch up after an outage.
+        at: The host that the client runs on.
+        options: Arguments for the client; see `SentinelLab.async_client`.
     """
 
     def __init__(
@@ -101,17 +101,17 @@ class Writer(NumberedWriter):
         super().__init__(lab, lab.async_client(at=at, **options), name=name, rate=rate)
 
     def missing(self) -> list[Write]:
-        """The acknowledged writes that the master of this moment does not have.
+        """Return the acknowledged writes that the current master does not have.
 
         Raises:
-            redis.RedisError: the master does not answer.
+            redis.RedisError: The master does not respond.
         """
         wanted = self.acknowledged
         with self._lab.doing("find_lost", self.name):
             return missing_at(self._lab.client(at=OBSERVER, decode_responses=True), wanted)
 
     def lost(self) -> list[Lost]:
-        """The acknowledged writes that are gone, each with the way in which it was lost."""
+        """Return the acknowledged writes that were lost, each with the cause."""
         reigns = self._lab.reigns()
         return [explain(write, reigns) for write in self.missing()]
 
@@ -126,16 +126,16 @@ def reigns_of(
     promotions: Iterable[tuple[float, str]],
     names: Mapping[str, str],
 ) -> list[Reign]:
-    """Who became the master when.
+    """Return the successive masters, oldest first, from server logs and Sentinel promotions.
 
-    A server logs that it is a master from now on, but not if it was one already: an old master
-    that has come back can be promoted before anybody has told it that it is none any more.
+    A server logs its promotion only if it was a replica. An old master that comes back can be
+    promoted before it was ever demoted, so the Sentinels' events are needed too.
 
     Args:
-        first: the master at the beginning.
-        logs: the lines of each server's log.
-        promotions: when a Sentinel has seen its promotion done, and of which server.
-        names: of the servers by their addresses.
+        first: The initial master.
+        logs: The log lines of each server.
+        promotions: The time and the server of each promotion that a Sentinel observed.
+        names: The server names by address.
     """
     told = [Reign(0.0, first)]
     for name, lines in logs.items():
@@ -157,11 +157,11 @@ def _with_end(reign: Reign, lines: Sequence[LogLine], names: Mapping[str, str]) 
 
 
 def explain(write: Write, reigns: Sequence[Reign]) -> Lost:
-    """In which of the known ways an acknowledged write was lost.
+    """Determine why an acknowledged write was lost.
 
-    The server that acknowledged it was told later to follow another one. If that one was the master
-    already at the time of the write, it is a split brain; if not, the write was not there when it
-    became the master. A server that was never told so has died, and another one took its place.
+    The server that acknowledged it was later demoted to a replica of a successor, or it died and
+    was replaced. If the successor was already a master at the time of the write, the cause is a
+    split brain. Otherwise the write had not been replicated to it before its promotion.
     """
     assert write.ended is not None, "it was acknowledged"
     lost = Lost(write.key, write.ended, write.node, "unexplained")

@@ -1,4 +1,4 @@
-"""A lab of two nodes that reach each other, of every kind, for the tests of what lies between."""
+"""A two-node lab for every combination of worlds, for testing faults between nodes."""
 
 import shutil
 
@@ -14,24 +14,26 @@ needs_redis = pytest.mark.skipif(shutil.which("redis-server") is None, reason="n
 
 
 def real(kind):
-    """A kind that runs real programs."""
+    """Return a pytest parameter for a lab kind that needs a real redis-server."""
     return pytest.param(kind, marks=[pytest.mark.redis, needs_redis])
 
 
 ALL_REAL = [real("redis"), real("redis-shared")]
 KINDS = ["sim", "live", real("mixed"), real("mixed-shared"), *ALL_REAL]
-"""sim, live: nodes of ours; redis: real ones; mixed: one of each; shared: all share one address, as
-they do where a machine has only 127.0.0.1."""
+"""The lab kinds. sim, live: redislab nodes; redis: real servers; mixed: one of each.
+
+With "-shared", all nodes share one address, as on a machine that has only 127.0.0.1.
+"""
 
 REAL = {"save": "", "repl-diskless-sync-delay": "0"}
 ANSWERS = {"PONG", "+PONG"}
-# A busy machine may take its time over an answer, but silence is silence.
+# Allow a busy machine plenty of time to reply, but wait only briefly when no reply is expected.
 PATIENCE_SECONDS = 10 * PATIENCE
 MOMENT_SECONDS = 0.3
 
 
 class Pair(Lab):
-    """Two nodes, `one` and `two`. Ours are toys."""
+    """A lab with the nodes `one` and `two`. Those that are not real servers are `Toy` nodes."""
 
     def __init__(self, kind, **options):
         self.kind = kind
@@ -52,16 +54,16 @@ class Pair(Lab):
         return [self._snapshot_of(handle) for handle in self.nodes.values()]
 
     def quick(self, node, **options):
-        """A client that gives up soon, for those that are not to be answered."""
+        """Return a client with short timeouts, for requests that should get no reply."""
         return self.client(node, socket_timeout=0.3, socket_connect_timeout=0.3, **options)
 
     def asks(self, source, target, seconds):
-        """What comes of it when one node connects to another: its answer or what went wrong.
+        """Make one node connect to another, and return the reply or the error text.
 
         Args:
-            source: who asks. A real node does not tell silence from a refusal.
-            target: whom.
-            seconds: after which it gives up.
+            source: The connecting node. A real server cannot distinguish a timeout from a refusal.
+            target: The node to connect to.
+            seconds: The timeout.
         """
         there = self.find(target)
         client = self.client(source, at="observer", socket_timeout=seconds + 10)
@@ -79,9 +81,9 @@ class Pair(Lab):
         return "PONG"
 
     def reaches(self, source, target):
-        """Whether one node gets an answer from another, for which it has time."""
+        """Return whether one node gets a reply from another, with a generous timeout."""
         return self.asks(source, target, PATIENCE_SECONDS) in ANSWERS
 
     def misses(self, source, target):
-        """Whether one node gets no answer from another, in a moment."""
+        """Return whether one node gets no reply from another within a short timeout."""
         return self.asks(source, target, MOMENT_SECONDS) not in ANSWERS

@@ -1,4 +1,4 @@
-"""A type checker names a slip in the arguments of a lab, and so does the lab itself."""
+"""Mistakes in lab arguments are reported by the type checker and by the lab itself."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ from redislab.ring.hashes import HASHES
 from redislab.worlds import WORLDS, options_of
 
 ROOT = Path(__file__).parents[2]
-# Each line has a slip, and behind it what a checker has to say of it; none is right.
+# A line with a comment has a mistake, and the comment is the expected mypy message.
 PROGRAM = """\
 from redislab import ReplicationLab, RingLab, SentinelLab, SingleLab
 from redislab.labs.caches import CacheLab
@@ -42,7 +42,7 @@ SentinelLab(real_servers=[0], sentinel_config={"sentinel": ("a", "b")}, patience
 
 @pytest.mark.turns(4)
 def test_a_type_checker_names_each_slip(tmp_path: Path) -> None:
-    """It reads the rest of the package from its cache, which `make lint` has filled."""
+    """mypy reads the rest of the package from the cache that `make lint` has filled."""
     if not Path(os.environ.get("MYPY_CACHE_DIR", ROOT / ".mypy_cache")).is_dir():
         pytest.skip("mypy has no cache yet, and would read the whole package: make lint")
     program = tmp_path / "program.py"
@@ -60,7 +60,7 @@ def test_the_types_are_what_there_is() -> None:
     assert get_args(WorldName) == WORLDS
     assert get_args(DistributionName) == DISTRIBUTIONS
     assert get_args(HashName) == tuple(HASHES)
-    # Whether links pass a relay is an argument of one lab.
+    # `relayed` is an argument of one lab, not a world option.
     options = {option for world in WORLDS for option in options_of(world)} - {"relayed"}
     assert set(WorldOptions.__annotations__) == options
 

@@ -1,4 +1,4 @@
-"""Two nodes in each world: what is between them can be cut, and nothing else is."""
+"""Faults between two nodes, in every world: each fault affects only its own link or node."""
 
 import shutil
 import subprocess
@@ -13,7 +13,7 @@ from tests.patience import until
 
 BOTH_WAYS = [("one", "two"), ("two", "one")]
 OUTSIDE = [kind for kind in KINDS if kind != "sim"]
-"""The kinds that other programs can connect to."""
+"""The lab kinds with real sockets, which external programs can connect to."""
 
 
 @pytest.fixture(params=KINDS)
@@ -210,7 +210,7 @@ def test_only_the_simulation_takes_a_hosts_power(lab):
     lab.power_off("one", kept=0.0)
     assert lab.snapshot()[0].state == "crashed"
     lab.restart("one")
-    # The file had been emptied to be written anew, which the medium never heard of.
+    # The file was truncated for the rewrite, but that never reached the disk.
     assert lab.client("one").get("key") == b"kept"
 
 
@@ -248,7 +248,7 @@ def test_programs_that_are_no_part_of_the_lab_come_from_the_clients_host(lab):
 
 @pytest.mark.parametrize("lab", ALL_REAL, indirect=True)
 def test_real_replication_goes_on_after_a_cut_without_anyone_noticing(lab):
-    """As in life: a cut that is over before a timeout breaks no connection."""
+    """As on a real network, a cut that ends before any timeout breaks no connection."""
     master, replica = lab.find("one"), lab.find("two")
     writes, reads = lab.client(master), lab.client(replica)
     reads.replicaof(master.host, master.port)
@@ -289,7 +289,7 @@ def test_real_nodes_meet_over_the_bus_of_a_cluster(lab):
 
 
 class ClusterPair(Pair):
-    """The same two as nodes of a cluster."""
+    """A `Pair` whose nodes run in cluster mode."""
 
     def _start(self, spec):
         spec.config.update({"cluster-enabled": "yes", "cluster-node-timeout": "500"})

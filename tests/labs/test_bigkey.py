@@ -1,4 +1,4 @@
-"""Moving a large key: both ends wait, and the key is where it should be."""
+"""Migrating a large key blocks the clients of both servers."""
 
 import pytest
 
@@ -6,25 +6,25 @@ from redislab.labs.bigkey import Pair
 from redislab.labs.single import SingleLab
 from tests.servers import WORLDS
 
-# On the clock of a simulation no command takes any time.
+# In a simulation, commands take no time.
 REAL_TIME = [world for world in WORLDS if world != "sim"]
 
 
 @pytest.mark.turns(2)
 @pytest.mark.parametrize("world", REAL_TIME)
 def test_clients_of_both_ends_wait_while_a_large_key_moves(world):
-    # So many that a move takes longer than the pause between two questions of a client.
+    # Large enough that a migration takes longer than the interval between two pings.
     elements = 200_000 if world == "redis" else 20_000
     with Pair(world, own_process=True) as pair:
         for kind in ("list", "sorted set"):
-            # On a busy machine the client that asks may not have its turn within a short move.
+            # On a busy machine, the pinging thread may not be scheduled during a short migration.
             for _ in range(4):
                 found = pair.move(kind, elements, times=3)
                 assert found.payload > elements
                 assert found.target > 0
                 if found.source > found.took / 4:
                     break
-            # The source serves nobody from its first byte to the answer of the target.
+            # The source is blocked from the start of serialization until the target replies.
             assert found.source > found.took / 4
             assert found.world == world
 

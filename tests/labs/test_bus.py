@@ -1,4 +1,4 @@
-"""The model of Cluster's bus against real clusters: what they send, and when they find out."""
+"""Compare the cluster bus model with real clusters: traffic and failure detection time."""
 
 import pytest
 
@@ -24,20 +24,20 @@ def test_a_real_bus_carries_what_the_model_says_and_finds_out_when_it_says():
         passed = lab.sizes - before
         model = gossip.traffic(8, timeout, seconds=10 * timeout)
         assert measured.messages_per_node == pytest.approx(model.messages_per_node, rel=0.25)
-        # Nothing but pings and pongs, and they are as long as they should be. The nodes are asked
-        # for their counts one after the other, while messages pass the meters.
+        # Only pings and pongs, of the expected size. The counts are approximate, because the nodes
+        # are queried one by one while messages keep passing the meters.
         assert {kind for kind, _ in passed} == {"ping", "pong"}
         messages = passed.total()
         assert messages == pytest.approx(measured.pings + measured.pongs, rel=0.1)
         length = sum(size * count for (_, size), count in passed.items()) / messages
-        # The model is of 7.0. Since 7.2 a node also tells which shard it is of, since 8.0 a secret.
+        # The model follows 7.0. Messages also carry a shard ID since 7.2, and a secret since 8.0.
         size = max(each for _, each in lab.sizes)
         extensions = {48, 96} if lab.server.version >= (7, 2) else {0}
         assert size - gossip.message_bytes(8) in extensions
         assert length == pytest.approx(size, rel=0.02)
         assert measured.bytes > 0
         whole = sum(size * count for (_, size), count in lab.sizes.items())
-        assert lab.metered_bytes == pytest.approx(whole, rel=0.02)  # some have come in part
+        assert lab.metered_bytes == pytest.approx(whole, rel=0.02)  # some are still partial
         for ping in lab.samples["ping"]:
             assert ping.startswith(b"RCmb")
             assert len(ping) == int.from_bytes(ping[4:8])
@@ -52,7 +52,7 @@ def test_a_real_bus_carries_what_the_model_says_and_finds_out_when_it_says():
 
 def test_what_has_begun_ends_when_the_cluster_does_not_come_up(monkeypatch):
     monkeypatch.setattr("redislab.labs.bus._READY_SECONDS", -1.0)
-    # On a busy machine they may have found each other before anybody looks.
+    # On a busy machine, the nodes may already be connected at the first check.
     monkeypatch.setattr(BusLab, "_is_linked", lambda *_: False)
     with pytest.raises(TimeoutError, match="did not come up"):
         BusLab(3)

@@ -1,4 +1,4 @@
-"""The rules of the bus, one by one: who is pinged, who is believed, how a verdict comes about."""
+"""The rules of the gossip model: pings, trusted pong times, discovery, PFAIL and FAIL."""
 
 import pytest
 
@@ -33,7 +33,7 @@ def test_a_pong_is_had_to_the_tenth_and_believed_in_whole_seconds():
     assert len(told) > 20
     for node, other in told:
         assert node.pongs[other] == int(node.pongs[other])
-        # Whoever told of it has had it, or was told itself.
+        # The gossiping node received the pong itself, or learned of it through gossip.
         assert node.pongs[other] <= max(one.pongs[other] for one in bus.nodes if one.knows[other])
     doubting = settled(12, 10.0, trusts=False)
     assert doubting.believed == 0
@@ -48,7 +48,7 @@ def test_what_was_sent_is_what_was_counted():
     assert len(bus.sent) == bus.pings - pings
     assert sum(one.answered for one in bus.sent) == bus.pongs - pongs
     unanswered = [one for one in bus.sent if not one.answered]
-    # Each of the others asks once, and asks no more until it is answered.
+    # Each other node pings once, and not again until it gets a pong.
     assert {one.sender for one in unanswered} <= {0, 1, 2, 4, 5, 6}
     assert len({one.sender for one in unanswered}) == len(unanswered)
     assert {one.why for one in bus.sent} <= {"random", "due"}
@@ -60,14 +60,14 @@ def test_a_new_node_is_told_of_by_those_who_know_it():
     assert [node.number for node in bus.nodes if node.knows[new]] == [4, new]
     run(bus, 30)
     assert all(node.knows[other] for node in bus.nodes for other in range(16))
-    # Who tells has heard of it before.
+    # A node gossips about the new one only after discovering it.
     heard = {}
     for event in of(bus, "hears"):
         if event.about == new:
             assert event.node == 4 or heard[event.source] <= event.time
             heard[event.node] = event.time
     assert sorted(heard) == list(range(15))
-    # The new one has had an answer of everybody that it knows.
+    # The new node has received a pong from every node that it knows.
     assert all(bus.now - bus.nodes[new].pongs[other] < 3 for other in range(15))
 
 
@@ -83,7 +83,7 @@ def test_a_verdict_takes_a_majority_and_goes_to_everybody_at_once():
     before = [event for event in of(bus, "fail?") if event.time <= judge.time]
     assert len(before) >= 5
     assert judge.node in {event.node for event in before}
-    # Half a timeout until the ping, and a whole one until it is given up.
+    # Up to half a timeout until the ping, and a full timeout until it expires.
     assert all(2.0 <= event.time - began <= 3.3 for event in before)
     assert all(8 in node.failed and 8 not in node.suspects for node in bus.nodes[:8])
 

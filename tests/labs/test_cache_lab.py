@@ -1,4 +1,4 @@
-"""Caches that know nothing of each other: what one has, no other has, and one can go alone."""
+"""`CacheLab`: the servers share no data and fail independently."""
 
 import shutil
 

@@ -29,7 +29,7 @@ def early_check(monkeypatch):
 
 
 def result(lab, value):
-    """The result of a call on a blocking or an asyncio client."""
+    """Return the result of a call on a blocking or an asyncio client."""
 
     async def wait():
         return await value
@@ -295,7 +295,7 @@ def test_helpers_that_need_a_thread_name_the_live_world(make):
 
 
 def test_clients_of_a_live_lab_keep_their_threads(lab):
-    lab.client()  # which wraps redis-py's methods
+    lab.client()  # this patches redis-py's methods
     with SingleLab("live") as live:
         client, heard = live.client(), threading.Event()
         pubsub = client.pubsub()

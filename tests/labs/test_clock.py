@@ -29,7 +29,7 @@ def lab():
 
 
 def program(client):
-    """Ordinary code, which knows nothing of labs."""
+    """Run ordinary client code that is unaware of labs."""
     client.set("short", 1, px=100)
     client.set("long", 1)
     client.expireat("long", dt.datetime.now() + dt.timedelta(seconds=60))

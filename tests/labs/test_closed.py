@@ -1,4 +1,4 @@
-"""What a lab does when it is closed: it refuses to do anything, and still tells what it knows."""
+"""A closed lab rejects every operation, but its logs, events and scenario stay readable."""
 
 import shutil
 
@@ -18,7 +18,7 @@ KINDS = {
     "sentinel": lambda **where: SentinelLab(replicas=1, sentinels=1, quorum=1, **where),
     "ring": lambda **where: RingLab(shards=2, **where),
 }
-# What a lab of every kind can do, and what only some can; with a node, and a host beside it.
+# Operations of all labs and of specific ones. Each takes the lab, a node and a second host.
 DOES = {
     "kill": lambda lab, node, _: lab.kill(node),
     "power_off": lambda lab, node, _: lab.power_off(node),
@@ -102,7 +102,7 @@ def test_a_lab_that_is_closed_does_nothing_and_says_so(kind, world):
 
 
 def told(lab):
-    """What is known of a lab."""
+    """Return everything that stays readable after a lab is closed."""
     name = next(iter(lab.nodes))
     known = {"now": lab.now, "nodes": lab.nodes, "log": lab.log(name), "html": lab._repr_html_()}
     known |= {"events": list(lab.events), "journal": lab.journal.to_json()}
@@ -167,7 +167,7 @@ def test_what_a_view_has_forked_from_a_lab_that_is_closed_ends_with_the_view():
     assert not fork.closed
     view.close()
     assert fork.closed
-    lab.close()  # as another run of its cell does
+    lab.close()  # as rerunning its cell does
     assert not own.closed
     own.close()
 
@@ -181,9 +181,9 @@ def test_views_of_a_lab_that_is_closed_show_what_was_and_say_what_is(world):
         single.watch.lab.close()
     view = lab.view()
     assert view.recording == first.recording
-    # In a simulation, a view of a lab with a scenario goes on in another lab: see below.
+    # In a simulation, a view of a lab with a scenario continues in a new lab; see the next test.
     for each in (parted, single) if world == "sim" else (view, parted, single):
-        each.widget  # noqa: B018 - which makes its buttons
+        each.widget  # noqa: B018 - creates the buttons
         for press in buttons_of(each.widget):
             each.panel.complain()
             press.click()
@@ -213,7 +213,7 @@ def test_the_buttons_go_on_in_a_new_lab_after_a_simulation_was_closed():
     new = view.lab
     buttons["restart"].click()
     assert view.lab is new
-    view.close()  # as another run of its cell does
+    view.close()  # as rerunning its cell does
     assert new.closed
     buttons["run 1 s"].click()
     assert "The lab is closed; run its cell again" in view.panel.complaint[1]

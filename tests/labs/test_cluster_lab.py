@@ -1,4 +1,4 @@
-"""A lab with a cluster: in every world, and with real nodes and ours in one cluster."""
+"""`ClusterLab` in every world, including clusters that mix real and redislab nodes."""
 
 import asyncio
 import gc
@@ -56,13 +56,13 @@ def test_it_fails_over_and_moves_slots(world):
 
 @pytest.mark.redis
 def test_real_nodes_and_ours_replace_each_other():
-    # Masters: real, ours, real; each has a replica of the other kind.
+    # Masters: real, redislab, real. Each has a replica of the other kind.
     real = [0, 2, 4]
     with ClusterLab(node_timeout_ms=3000, world="live", real_servers=real, seed=1) as lab:
         client = lab.client(decode_responses=True)
         client.set("greeting", "hello")
         client.set("x", "y")
-        for _ in range(2):  # a real master gives way to ours, and ours to the real one again
+        for _ in range(2):  # fail over from a real master to a redislab one, and back
             dead = fail_over(lab, "greeting")
             assert client.get("greeting") == "hello"
             lab.restart(dead)
@@ -70,7 +70,7 @@ def test_real_nodes_and_ours_replace_each_other():
         there = lab.owner("x")
         kinds = {handle.name: place in real for place, handle in enumerate(lab.nodes.values())}
         if len({kinds[each.name] for each in lab.masters}) == 1:
-            # A busy machine has let another master seem dead, and be replaced.
+            # A busy machine caused a spurious failover of another master.
             (heir,) = lab.replicas_of(lab.owner(0))
             lab.failover(heir)
             lab.wait_until(lambda now: now.settled and now.owner(0) == heir.name, 120)
@@ -113,7 +113,7 @@ def test_nodes_come_and_go():
     with ClusterLab(node_timeout_ms=1000, seed=2) as lab:
         lab.client().set("city", "Paris")
         new = lab.add_master()
-        lab.reshard(new, [key_slot(b"city")])  # it takes keys at once
+        lab.reshard(new, [key_slot(b"city")])  # the new master accepts keys immediately
         assert lab.owner("city") == new
         lab.reshard(new, 60)
         assert lab.snapshot().owner(0) == new.name
@@ -126,7 +126,7 @@ def test_nodes_come_and_go():
         known = [set(each.sights) for each in lab.snapshot().members if each.node.up]
         assert replica.name not in set().union(*known)
         lab.kill("redis-1")
-        assert lab.client().ping()  # it begins at one that runs
+        assert lab.client().ping()  # the client picks a running seed node
         with pytest.raises(RedisClusterException, match="cannot be connected"):
             lab.client(first="redis-1")
 
@@ -146,7 +146,7 @@ def test_a_run_can_be_had_again():
 
 @pytest.mark.parametrize("world", WORLDS)
 def test_a_refused_connection_does_not_start_the_timeout(world):
-    """Only a ping does, and with so long a timeout each node sends one a second."""
+    """Only a ping starts it, and with such a long timeout each node sends one per second."""
     with ClusterLab(masters=6, replicas=0, node_timeout_ms=60_000, world=world) as lab:
         asker, *dead = lab.nodes
         for name in dead:
@@ -184,7 +184,7 @@ def test_virtual_time_passes_while_the_blocking_client_waits_for_the_cluster():
         began = lab.now
         with pytest.raises(redis.exceptions.ClusterDownError):
             client.get("b")
-        assert lab.now - began > 0.25 * client.retry.get_retries() > 0  # it waits at each try
+        assert lab.now - began > 0.25 * client.retry.get_retries() > 0  # once per retry
 
 
 def test_virtual_time_passes_while_a_pipeline_waits_for_a_slot_that_moves():
@@ -231,7 +231,7 @@ def test_a_shard_channel_follows_its_slot_without_a_thread():
         listener = client.pubsub(ignore_subscribe_messages=True)
         listener.ssubscribe("b")
         lab.reshard("redis-2", [key_slot(b"b")])
-        client.get("b")  # so it learns of the move
+        client.get("b")  # triggers a MOVED redirect
         lab.wait_until(lambda _: client.spublish("b", "hello"), 10)
         heard = [listener.get_sharded_message(timeout=0.1) for _ in range(6)]
         assert [each["data"] for each in heard if each] == [b"hello"]
@@ -312,7 +312,7 @@ def test_timers_that_have_gone_off_do_not_wait_for_the_collector():
         gc.disable()
         try:
             before = timers()
-            lab.run_for(5)  # 600 go off
+            lab.run_for(5)  # 600 timers fire
             assert timers() - before < 30
         finally:
             gc.enable()

@@ -1,4 +1,4 @@
-"""A cluster lab refuses what cannot work, says what would, and stays as it was."""
+"""`ClusterLab` rejects impossible changes with a helpful message and leaves the cluster intact."""
 
 from dataclasses import replace
 

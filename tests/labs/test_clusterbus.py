@@ -1,4 +1,4 @@
-"""The model of the bus against nodes of ours: as many messages, as long, and as quick to notice."""
+"""Compare the gossip model with simulated nodes: message rate, size and detection time."""
 
 import pytest
 
@@ -20,7 +20,7 @@ def test_the_model_says_what_nodes_do():
     model = gossip.traffic(nodes, timeout, seconds=10 * timeout)
     assert seen.pings == pytest.approx(seen.pongs, abs=nodes)
     assert seen.messages_per_node == pytest.approx(model.messages_per_node, rel=0.1)
-    # Now and then a node draws nobody new for the last entry.
+    # Occasionally a node's random sample yields no new node for the last gossip entry.
     size = seen.bytes / (seen.pings + seen.pongs)
     assert size == pytest.approx(gossip.message_bytes(nodes), rel=0.01)
     # Both depend on when the node was last pinged.

@@ -1,4 +1,4 @@
-"""Slots that move in two ways: the figures of the lesson, and a short run on a real server."""
+"""The slot migration comparison: the lesson's saved results, and a short run on a real server."""
 
 import pytest
 

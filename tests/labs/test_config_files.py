@@ -1,4 +1,4 @@
-"""A node's configuration file is on its own disk; what it has rewritten outlives its process."""
+"""A node's configuration file is on its own disk, so CONFIG REWRITE survives a restart."""
 
 import errno
 import shutil
@@ -47,7 +47,7 @@ def test_a_rewritten_configuration_outlives_a_kill_and_one_that_is_not_does_not(
         for name in lab.nodes:
             lab.kill(name)
             lab.restart(name)
-        # The second was not told to keep its promotion: its file still has it follow the first.
+        # The second server never ran CONFIG REWRITE, so its file still makes it a replica.
         assert roles(lab) == ["slave", "slave"]
         assert lab.cli("CONFIG GET maxclients", first).endswith('"77"')
         assert lab.snapshot().follower(first).master == second

@@ -1,4 +1,4 @@
-"""The check that follows each key: it sees planted faults, and excuses only what is due."""
+"""The chaos key loss checker detects injected losses and accepts only legitimate ones."""
 
 from contextlib import closing
 
@@ -13,7 +13,7 @@ CLAIM = Removal("claimed", "two")
 
 
 def holding(letters, **changes):
-    """A master that has a key for each letter."""
+    """Return the state of a master with one key per letter."""
     values = {letter.encode(): b"1" for letter in letters}
     master = Holding(
         "one", 1, values, 0, ("id", 0), is_replica=False, is_durable=True, claim_on={}.get
@@ -22,7 +22,7 @@ def holding(letters, **changes):
 
 
 def filled(**changes):
-    """It got a at 1 s, b at 2 s and c at 3 s."""
+    """Return a checker that saw key a appear at 1 s, b at 2 s and c at 3 s."""
     custody = Custody([])
     for count in (1, 2, 3):
         custody.look(count, [holding("abc"[:count], **changes)])

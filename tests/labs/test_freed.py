@@ -1,4 +1,4 @@
-"""Resident memory falls when all keys go, and not when most of them do."""
+"""Resident memory drops when all keys are deleted, but not when only most of them are."""
 
 import pytest
 

@@ -1,4 +1,4 @@
-"""The model of Cluster's bus: its arithmetic, and its agreement with itself."""
+"""The gossip estimates: message sizes, traffic bounds, detection and discovery times."""
 
 import pytest
 
@@ -42,7 +42,7 @@ def test_traffic_lies_between_one_ping_a_second_and_everybody_in_each_half_of_th
     doubting = gossip.traffic(nodes, timeout, trusts=False)
     most = gossip.most_messages(nodes, timeout)
     assert 2 <= believing.messages_per_node <= doubting.messages_per_node * 1.02
-    # A ping at random spares the one that would have been due: a tenth at these sizes.
+    # A random ping replaces one that would have become due: about a tenth at these sizes.
     assert 0.55 * most < doubting.messages_per_node <= most
     assert doubting.believed == 0
 

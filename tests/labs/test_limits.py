@@ -1,4 +1,4 @@
-"""Every size and every span of every lab has a limit, and is refused before any work is done."""
+"""Every size and duration of every lab has a limit that is checked before any work is done."""
 
 import inspect
 import math
@@ -84,7 +84,7 @@ def test_a_lab_cannot_grow_beyond_its_limit(monkeypatch):
 
 SPANS = {"seconds", "timeout", "moment", "every", "step", "jitter", "wait_s", "silence_s"}
 NOT_SPANS = {"rate", "kept", "zipf", "threshold", "bytes_per_second", "at", "since", "until"}
-# No time has to pass for these, so any finite value returns at once.
+# The lab does not run through these durations, so any finite value returns at once.
 UNLIMITED = {
     *("after.seconds", "delay.seconds", "delay.jitter", "jump.seconds", "run.timeout"),
     *("exchange.wait_s", "reshard.timeout", "wait_until.every", "write_for.step"),
@@ -118,7 +118,7 @@ def test_every_method_that_takes_seconds_checks_them(make, record_property):
                 refused = [math.nan, math.inf, 1e9]
                 if f"{name}.{span}" in UNLIMITED:
                     refused.remove(1e9)
-                if name == "run":  # where it means no timeout
+                if name == "run":  # here, infinity means no timeout
                     refused.remove(math.inf)
                 for value in refused:
                     method, before = getattr(lab, name), lab.now

@@ -45,7 +45,7 @@ def listens(port):
 
 def runs(pid):
     try:
-        # The word after the program's name, which is in brackets, is Z for one that has ended.
+        # The field after the parenthesized program name is Z for a zombie.
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] != "Z"
     except (FileNotFoundError, ProcessLookupError):
         return False
@@ -57,7 +57,7 @@ def threads():
 
 @pytest.fixture(autouse=True)
 def no_view_of_an_earlier_test():
-    """The thread of a view ends at its next look after its lab has closed, not at once."""
+    """Wait for earlier tests' view threads, which end at their next poll after the lab closes."""
     until(lambda: "redislab-view" not in threads())
 
 
@@ -85,7 +85,7 @@ def test_a_lab_that_is_let_go_closes(world):
 
 @contextlib.contextmanager
 def ctrl_c_after(seconds, again=None):
-    """Press Ctrl-C after so many seconds, and again after each `again` seconds."""
+    """Send SIGINT after `seconds`, and then every `again` seconds."""
 
     def press(*_):
         signal.raise_signal(signal.SIGINT)
@@ -121,11 +121,11 @@ def test_an_interrupt_of_a_simulation_ends_no_event_half_way():
         async def busy():
             events["begun"] += 1
             for _ in range(100):
-                weakref.ref(lab, lambda _: None)  # where an exception would be lost
+                weakref.ref(lab, lambda _: None)  # an exception in this callback would be lost
             events["ended"] += 1
 
         async def forever():
-            signal.setitimer(signal.ITIMER_REAL, 0.01)  # from its first event on, however late
+            signal.setitimer(signal.ITIMER_REAL, 0.01)  # start timing at the first event
             while True:
                 await busy()
                 await asyncio.sleep(0.001)
@@ -156,7 +156,7 @@ def test_an_interrupt_comes_after_the_loop_that_ran_before_is_back(monkeypatch):
             assert asyncio.get_running_loop() is kernel
 
     kernel = asyncio.new_event_loop()
-    with contextlib.closing(kernel), ctrl_c_after(60):  # it comes earlier than that
+    with contextlib.closing(kernel), ctrl_c_after(60):  # the test raises SIGINT earlier
         kernel.run_until_complete(cell())
 
 
@@ -193,7 +193,7 @@ def test_a_second_interrupt_ends_an_event_that_never_does():
 
 
 def break_it(lab):
-    """Leave everything half done: connections open, something cut, held, killed and written."""
+    """Leave a lab with open connections, a written file, a delay, a cut and a killed node."""
     clients = [lab.client(name) for name in lab.nodes]
     for client in clients:
         client.ping()
@@ -293,7 +293,7 @@ def test_a_lab_works_inside_a_running_loop_and_puts_it_back():
 @pytest.mark.parametrize("kind", [SingleLab, SentinelLab, RingLab, StackLab])
 def test_a_lab_that_nobody_knows_any_more_ends_at_once(kind):
     gc.collect()
-    gc.disable()  # which would find it too, but at some later time
+    gc.disable()  # the collector would also free it, but only later
     try:
         lab = kind(world="sim")
         known = weakref.ref(lab)
@@ -343,7 +343,7 @@ def test_a_node_that_comes_up_as_its_lab_is_closed_goes_with_it(world):
             up.set()
             while not lab.closed:
                 time.sleep(0.01)
-            time.sleep(0.1)  # and the lab has ended the nodes that it knew to run
+            time.sleep(0.1)  # by then, the lab has stopped the nodes that it knew about
 
         node.launch = slowly
         lab.after(0, lab.restart)

@@ -1,4 +1,4 @@
-"""A network that is split into sides: who still reaches whom, the same in every world."""
+"""Network partitions: reachability between the sides is the same in every world."""
 
 import pytest
 import redis
@@ -12,7 +12,7 @@ PATIENCE_MS = 20_000
 
 
 def expect_answers(lab, at, expected):
-    """A client on a host is answered by these nodes, for which they have time, and by no other."""
+    """Assert that a client on a host gets replies from exactly the expected nodes."""
     found = []
     for name in lab.nodes:
         seconds = 10 if name in expected else 0.3
@@ -26,10 +26,10 @@ def expect_answers(lab, at, expected):
 
 
 def reached_replicas(lab, at_least):
-    """How many replicas confirm a write of this moment; asked from where nothing is cut.
+    """Write from the observer host, and return the number of replicas that acknowledge it.
 
-    Those that can are given time to: a replica that has just got the data set is sent no stream
-    before its next REPLCONF ACK, which may be a second away.
+    Reachable replicas get extra time: one that has just synced receives no stream before its next
+    REPLCONF ACK, which may be a second away.
     """
     master = lab.client(next(iter(lab.nodes)), at="observer")
     master.incr("writes")
@@ -55,7 +55,7 @@ def test_nothing_crosses_a_partition_until_it_is_healed(world):
         expect_answers(lab, "client", names)
         lab.wait_until(lambda now: now.in_sync, timeout=60)
         assert reached_replicas(lab, 2) == 2
-        # Who is named nowhere is on one more side: with all the others.
+        # The hosts that are not listed form one more side.
         lab.partition(two)
         assert reached_replicas(lab, 1) == 1
         for host in ("client", "elsewhere"):

@@ -1,4 +1,4 @@
-"""Long starts and runs show their progress to a person, and leave nothing behind."""
+"""Long startups and runs show a progress line in interactive sessions, and erase it afterward."""
 
 import asyncio
 import io

@@ -1,4 +1,4 @@
-"""A lab is made while another thread imports IPython, as the build of the book does."""
+"""A lab can be created while another thread imports IPython, as happens in the book build."""
 
 from __future__ import annotations
 

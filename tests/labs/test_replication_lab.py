@@ -1,4 +1,4 @@
-"""A master and its replicas as a lab: the same in every world, with what lessons do to it."""
+"""`ReplicationLab` in every world, and the replication experiments of the lessons."""
 
 import shutil
 

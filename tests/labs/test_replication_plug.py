@@ -1,4 +1,4 @@
-"""Pulling the plug: what is counted as lost, and that no mode loses more than it may."""
+"""The durability experiment: how lost writes are counted, and each mode's guarantee."""
 
 import shutil
 

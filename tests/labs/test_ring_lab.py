@@ -1,4 +1,4 @@
-"""Proxies before shards as a lab: the same in every world, ours and real ones mixed."""
+"""`RingLab` in every world, including mixes of real and redislab proxies and shards."""
 
 import json
 import os
@@ -28,7 +28,7 @@ WORLDS = [
     real("ours-before-real", world="live", real_servers=True),
     real("real-before-ours", world="redis", real_servers=False),
 ]
-# What the shards are asked for: keys with a hash tag and without, ASCII and not.
+# Test keys: with and without a hash tag, ASCII and binary.
 KEYS = [f"user:{n * 7919}".encode() for n in range(60)]
 KEYS += [b"{order:%d}:line:%d" % (n % 5, n) for n in range(20)]
 KEYS += [bytes([200 + n, 0, 255 - n, 13, 10]) for n in range(20)]
@@ -36,14 +36,14 @@ QUICK = {"server_retry_timeout_ms": 600, "timeout_ms": 300}
 
 
 def placed(lab, keys):
-    """On which shards each key is found."""
+    """Return the names of the shards that hold each key."""
     shards = [(each.name, lab.shard_client(each)) for each in lab.shards]
     return {key: [name for name, client in shards if client.exists(key)] for key in keys}
 
 
 @pytest.fixture(scope="module")
 def expected():
-    """Where keys are in the simulation, for every pool of the test below."""
+    """The key placement per pool, shared so that all worlds are compared with the first one."""
     return {}
 
 
@@ -91,10 +91,10 @@ def test_a_shard_that_dies_under_load_is_ejected_and_comes_back(where):
         assert [event.kind for event in told][:2] == ["eject", "return"]
         assert told[-1].kind == "return"
         assert told[1].time - told[0].time == pytest.approx(0.6, abs=0.01)
-        # One request meets each ejection; all others are answered.
+        # Each ejection costs one failed request; all others succeed.
         assert set(load.errors) <= {"Connection refused", "Connection reset by peer", "unknown"}
         assert len(load.failed) <= 2 * len(told)
-        # While it was away, its keys were written to others.
+        # While the shard was ejected, its keys were written to the others.
         strays = {r.key for r in load.answered if r.shard == "redis-2" and r.ended < away}
         strays &= {r.key for r in load.answered if r.shard == "redis-2" and r.sent > told[0].time}
         others = [lab.shard_client(name) for name in ("redis-1", "redis-3")]
@@ -140,7 +140,7 @@ def test_a_real_proxy_leaves_nothing_behind():
     with RingLab(world="redis", seed=7) as lab:
         process = lab.place.process_id("proxy-1")
         home = lab.place.directory / "proxy-1"
-        # Debian's nutcracker writes the file with its process id only as a daemon.
+        # Debian's nutcracker writes its PID file only as a daemon.
         names = {each.name for each in home.iterdir()}
         assert names - {"nutcracker.pid"} == {"nutcracker.log", "nutcracker.yml", "output"}
         assert "nutcracker-0.5.0 built for" in lab.log("proxy-1")
@@ -169,7 +169,7 @@ def test_what_a_proxy_costs_can_be_measured(where):
             assert lab.measure("MSET", node, **load).errors == {}
         report = lab.benchmark("-t", "set,get", "-n", "200", "-c", "4")
         assert report.count("200 requests completed in") == 2
-        # A proxy does not say how servers are configured.
+        # A proxy does not support CONFIG GET.
         assert "host configuration" not in report
         assert "host configuration" in lab.benchmark("-t", "get", "-n", "20", node="redis-1")
         assert lab.cli("SET city Paris") == "OK"

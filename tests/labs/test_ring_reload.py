@@ -1,4 +1,4 @@
-"""Another pool while clients are connected: shards come and go, in every world."""
+"""Reloading the proxy pool while clients are connected: adding and removing shards."""
 
 import pytest
 import redis
@@ -39,7 +39,7 @@ def test_shards_come_and_go_and_keys_go_where_the_lab_says(where):
         state = lab.snapshot()
         assert [shard.weight for shard in state.shards] == [1, 1, 1, 1]
         assert len(state.proxy("proxy-1").servers) == 4
-        # Who had connected before is still connected, or has lost its connection.
+        # Existing connections survive a reload of a redislab proxy, but not of nutcracker.
         for name, connection in met.items():
             connection.send_command("GET", KEYS[0])
             if name in drops:

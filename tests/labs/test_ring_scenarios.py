@@ -1,4 +1,4 @@
-"""Scenarios of a lab with proxies: what was done to shards, proxies and clients, done again."""
+"""Recording and replaying `RingLab` scenarios with shards, proxies and clients."""
 
 import json
 
@@ -13,7 +13,7 @@ QUICK = {"server_retry_timeout_ms": 600, "timeout_ms": 300, "hash": "md5"}
 
 
 def a_pool_in_trouble(lab):
-    """Everything that a reader may do to a lab, under clients that ask."""
+    """Perform every kind of action on a lab while clients send requests."""
     lab.load("cache", rate=200, keys=100, zipf=1.0, clients=3, proxy=lab.proxies[1])
     lab.writer(rate=30, at="laptop", socket_timeout=0.4)
     lab.run_for(1.3)
@@ -58,7 +58,7 @@ def lived():
 
 
 def seen(lab):
-    """What the clients saw of each request."""
+    """Return the outcome of every request of every load."""
     return [repr(load.requests) for load in lab.loads]
 
 
@@ -133,7 +133,7 @@ def test_what_somebody_has_written_is_done_in_every_world(where):
         (load,) = lab.loads
         assert "stopped" in repr(load)
         assert load.answered
-        # The proxy tells the last ejection only; so the lab has looked as time went by.
+        # The proxy reports only the last ejection, so the lab must have polled during the run.
         told = [event.detail for event in lab.events if event.kind == "eject"]
         assert told.count("redis-2 for 0.6 s") >= (4 if lab.world == "sim" else 1)
 
@@ -178,7 +178,7 @@ def test_what_came_to_nothing_is_not_in_it():
 
 def test_what_comes_while_a_shard_is_removed_is_written_down_and_its_end_is_not():
     with RingLab(seed=3) as lab:
-        lab.client("redis-1").ping()  # which the removal waits for, a second long
+        lab.client("redis-1").ping()  # the removal waits a second for this connection
         lab.after(0.5, lab.pause, "redis-2")
         lab.remove_shard("redis-1")
         done = [(each.do, each.a, each.at > 0.4) for each in lab.actions]

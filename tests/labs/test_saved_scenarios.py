@@ -1,4 +1,4 @@
-"""Scenarios that the first release has saved open whole, and are the same runs."""
+"""Scenarios saved by the first release still load completely and replay."""
 
 from pathlib import Path
 

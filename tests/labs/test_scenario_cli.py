@@ -1,4 +1,4 @@
-"""Every lab writes down what `cli` sends, so every lab must read that from a scenario."""
+"""Every lab records `cli` commands, so every lab must replay them from a scenario."""
 
 import pytest
 

@@ -71,7 +71,7 @@ def test_a_schedule_of_a_billion_seconds_is_refused():
 
 
 def one_action(lab, do, **fields):
-    """A scenario whose last action is valid but for what `fields` say."""
+    """Return a scenario whose last action is valid except for the given `fields`."""
     kind = KINDS[lab]
     node = kind.nodes(kind.usual())[0]
     starter = "load" if "load" in kind.can else "write"

@@ -1,4 +1,4 @@
-"""Servers that are named after their ports have other names in every run on real sockets."""
+"""Scenarios replay correctly although port-based server names differ between runs."""
 
 import pytest
 

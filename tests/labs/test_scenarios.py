@@ -1,4 +1,4 @@
-"""Scenarios: what was done to a lab, as data, as a program, and done again byte for byte."""
+"""Scenarios: recording a lab's actions, JSON and code output, and byte-identical replay."""
 
 import json
 
@@ -17,7 +17,7 @@ QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 
 
 def dead_master(lab):
-    """Everything that a reader may do to a lab, most of it while its master is gone."""
+    """Perform every kind of action on a lab, mostly while its master is down."""
     lab.writer(rate=5, at="client-2", socket_timeout=0.7)
     lab.run_for(1)
     lab.kill(lab.master)
@@ -43,7 +43,7 @@ def dead_master(lab):
     with pytest.raises(redis.ResponseError, match="INPROG"):
         lab.failover("sentinel-2")
     lab.run_for(3)
-    lab.jump("sentinel-2", 3.0)  # for half a minute it only watches; nobody waits for that
+    lab.jump("sentinel-2", 3.0)  # enters TILT for 30 s; the test does not wait for that
     lab.run_for(1)
     lab.writer_of("write-1").stop()
 

@@ -1,4 +1,4 @@
-"""A master, replicas and Sentinels as a lab: the same in every world, ours and real ones mixed."""
+"""`SentinelLab` in every world, including mixes of real and redislab nodes."""
 
 import asyncio
 import json
@@ -34,7 +34,7 @@ QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 6000}
 
 @pytest.mark.parametrize("where", WORLDS)
 def test_a_client_follows_a_failover_and_every_write_is_accounted_for(where):
-    # A machine that is busy lets a node wait; one that waits for two seconds is in TILT for thirty.
+    # A busy machine can stall a node, and a Sentinel that stalls for 2 s enters TILT for 30 s.
     patience = 1000 if where["world"] == "sim" else 2000
     with SentinelLab(seed=7, **{**QUICK, "down_after_ms": patience}, **where) as lab:
         first, second, third = lab.servers
@@ -57,7 +57,7 @@ def test_a_client_follows_a_failover_and_every_write_is_accounted_for(where):
         assert len(writer.failed) + len(writer.acknowledged + waits) == len(writer.writes)
         assert {write.node for write in writer.acknowledged} == {"redis-1", now.named}
         assert [reign.node for reign in lab.reigns()] == ["redis-1", now.named]
-        # It has lost what had not reached the replica, if anything.
+        # Only writes that had not reached the replica may be lost.
         assert {each.reason for each in writer.lost()} <= {"asynchronous replication"}
         told = lab.events
         kinds = [event.kind for event in told if event.time >= killed_at]
@@ -67,7 +67,7 @@ def test_a_client_follows_a_failover_and_every_write_is_accounted_for(where):
 
 
 def addresses_are_the_known_ones(lab):
-    """Whatever nodes hear of each other is what everybody knows them by."""
+    """Assert that nodes report each other under the addresses that the lab knows them by."""
     known = {(each.host, each.port) for each in lab.sentinels}
     servers = {(each.host, each.port) for each in lab.servers}
     first = lab.servers[0]
@@ -153,7 +153,7 @@ def test_opinions_tell_who_is_down_in_whose_eyes_and_who_has_whose_vote():
 
 
 def split(lab):
-    """The old master and a client on one side, all others on the other one."""
+    """Partition the master and the client from all other nodes."""
     for node in lab.nodes:
         if node != "redis-1":
             lab.cut("redis-1", node)
@@ -213,7 +213,7 @@ def test_a_master_that_asks_for_replicas_closes_the_split_brain_after_the_lag():
         lab.run_for(1)
         writer.stop()
         assert any("Not enough good replicas" in write.error for write in writer.failed)
-        # Its replicas tell the master once a second how far they are.
+        # Replicas acknowledge their offset once per second.
         assert 0 < max(each.acknowledged for each in writer.lost()) - cut_at < 2 + 1
 
 
@@ -228,9 +228,9 @@ def test_a_failover_by_command_and_an_asyncio_client_through_it():
         client = lab.async_client()
         lab.run(count(client, 10))
         lab.failover()
-        # Until it is told so, the old master takes writes that are lost.
+        # Until it is demoted, the old master accepts writes that will be lost.
         lab.wait_until(lambda now: now.settled and now.named != "redis-1", timeout=60)
-        # redis-py comes back to where it was connected, and asks the Sentinels after that.
+        # redis-py first reconnects to the old address, and only then queries the Sentinels.
         with pytest.raises(redis.ConnectionError, match="is now a slave"):
             lab.run(count(client, 1))
         lab.run(count(client, 10))
@@ -251,7 +251,7 @@ def test_the_same_seed_has_the_same_history():
     assert history() == history()
 
 
-# -- the ways in which writes are lost -------------------------------------------------------------
+# -- causes of lost writes -------------------------------------------------------------------------
 
 
 def acknowledged(at, node):
@@ -274,7 +274,7 @@ REIGNS = [
         (11, "a", "split brain", "b"),
         (15, "b", "asynchronous replication", "a"),
         (25, "a", "asynchronous replication", "c"),
-        # Promoted by a failover that did not come to its end, and told to follow the old one.
+        # Promoted by a failover that never finished, then demoted to a replica of the old master.
         (26, "d", "split brain", "a"),
         (35, "a", "split brain", "c"),
         (40, "c", "unexplained", ""),

@@ -1,4 +1,4 @@
-"""One suite over the three worlds: a lab behaves the same in each."""
+"""`SingleLab` behaves the same in all three worlds."""
 
 import asyncio
 import shutil
@@ -82,7 +82,7 @@ def test_what_is_put_off_is_done_while_time_passes(lab):
     happened = ["start", "kill", "start"]
     lab.wait_until(lambda _: [event.kind for event in lab.events] == happened, timeout=30)
     assert client.get("greeting") is None
-    # Of one that runs, as with a restart that is not put off.
+    # A scheduled restart of a running node works like a direct one.
     client.set("greeting", "hello")
     lab.after(0.1, lab.restart)
     lab.wait_until(lambda now: now.node.up and now.node.keys == 0, timeout=30)
@@ -92,7 +92,7 @@ def test_what_is_put_off_is_done_while_time_passes(lab):
 def test_time_passes_up_to_a_moment_and_not_to_one_beside_it():
     with SingleLab(world="sim") as lab:
         lab.run_for(0.3)
-        moment = 0.982583590868057  # no span that is added to 0.3 comes to it
+        moment = 0.982583590868057  # no float added to 0.3 gives this value
         lab.run_until(moment)
         assert lab.now == moment
 

@@ -28,7 +28,7 @@ def test_what_a_cut_off_master_has_acknowledged_is_lost_and_explained():
     cuts = tuple(Action(1.0, "cut", a, b) for a in rack for b in others)
     report = carry_out(Schedule(3, 12.0, SETUP, cuts))
     assert report.is_good, report.failures
-    # What came before the promotion was not replicated, and what came after it, twice a master's.
+    # Writes before the promotion were not replicated; later ones went to a second master.
     assert report.lost_by("split brain") > 5
     assert {each.reason for each in report.lost} <= {"split brain", "asynchronous replication"}
     assert [reign.node for reign in report.reigns] == ["redis-1", "redis-2"]
@@ -37,7 +37,7 @@ def test_what_a_cut_off_master_has_acknowledged_is_lost_and_explained():
 def test_an_address_that_two_have_who_hear_each_other_is_a_failure():
     run = StackRun(Schedule(3, 12.0, SETUP))
     try:
-        run.lab._keeper.holders["proxy-2"] = None  # nobody is told, so nobody gives way
+        run.lab._keeper.holders["proxy-2"] = None  # bypasses VRRP, so neither one yields
         run._pass_until(run.lab.now + 9)
         assert [each.what for each in run.failures] == [
             "proxy-1 and proxy-2 hear each other, and both have the address"

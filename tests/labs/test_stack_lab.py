@@ -1,4 +1,4 @@
-"""The whole stack as a lab: what breaks, and what its clients notice."""
+"""`StackLab`: failures of servers and proxies, and their effect on clients."""
 
 import shutil
 
@@ -13,7 +13,7 @@ QUICK = {"down_after_ms": 1000, "failover_timeout_ms": 5000, "shards": 2}
 
 
 def outages(load, since, least=0.5):
-    """The times without any answer, as (seconds after a moment, seconds)."""
+    """Return the gaps without a reply, as (start in seconds after `since`, duration)."""
     found, last = [], since
     for each in load.answered:
         if each.ended - last > least:
@@ -33,14 +33,14 @@ def test_a_proxy_learns_of_a_new_master_and_drops_no_client():
         is_told = lambda now: set(now.shard("shard-1").targets.values()) == {"redis-3"}  # noqa: E731
         lab.wait_until(is_told, timeout=30, every=0.5)
         assert lab.master("shard-1").name == "redis-3"
-        # The same connection, the same key, the other server; the shard's name decides.
+        # The same connection and key reach the new server, because the shard's name is hashed.
         assert client.get(key) == b"before"
         assert client.set(key, "after")
         assert lab.client("redis-3").get(key) == b"after"
         assert lab.stats()["alpha"]["client_connections"] == 4
-        # A proxy answers these; a client that lost its connection would see a ConnectionError.
+        # These errors come from the proxy. A dropped client would see a ConnectionError.
         assert set(load.errors) <= {"Connection refused", "Connection reset by peer", "unknown"}
-        # A script that failed is run again with its old arguments, and must not believe them.
+        # A failed script is retried with its old arguments, so it must not trust them.
         before = ["script", "shard-1", "leader", "start", "127.0.0.1", "6381", "127.0.0.1", "6379"]
         assert lab.reconfigure("sentinel-1", before) == 0
         told = [event.detail for event in lab.events if event.kind == "reload"]
@@ -52,7 +52,7 @@ def test_a_proxy_learns_of_a_new_master_and_drops_no_client():
 
 @pytest.fixture(scope="module")
 def written():
-    """A lab with a client that writes through the shared address."""
+    """A lab with a client that writes through the virtual IP."""
     with StackLab(seed=3, replicas=0, sentinels=1, quorum=1, shards=1) as lab:
         yield lab, lab.writer(rate=10)
 
@@ -66,14 +66,14 @@ def test_the_address_leaves_a_proxy_that_is_gone_and_a_host_that_is_gone(written
     lab.restart("proxy-1")
     lab.run_for(8)
     assert lab.holders == [lab.holder.name] == ["proxy-1"]
-    # Two checks, then the skew time: its keepalived resigned.
+    # Two failed checks, then the skew time, because its keepalived resigned.
     [(at, seconds)] = outages(load, since)
     assert at < 0.2
     assert 1 < seconds < 3.6
     since = lab.now
     lab.power_off("proxy-1")
     lab.run_for(8)
-    # Three intervals and the skew time, and a client that waits for an answer meanwhile.
+    # Three advertisement intervals and the skew time, plus the client's pending timeout.
     [(at, seconds)] = outages(load, since)
     assert 2.5 < seconds < 5
     lab.restart("proxy-1")
@@ -90,7 +90,7 @@ def test_a_split_brain_costs_most_when_it_is_over(written, late):
     lab.run_for(6)
     assert lab.holders == ["proxy-1", "proxy-2"]
     took = next(each.time for each in reversed(lab.events) if each.kind == "hold")
-    # When proxy-1 advertises first, proxy-2 gives the address up and nobody announces proxy-1.
+    # If proxy-1 advertises first, proxy-2 releases the address, but no ARP announces proxy-1.
     adverts = [
         each.sent
         for each in lab.journal.messages
@@ -129,7 +129,7 @@ def test_it_is_the_same_with_real_sockets_and_real_programs(world):
         lab.kill("redis-1")
         is_told = lambda now: set(now.shard("shard-1").targets.values()) == {"redis-3"}  # noqa: E731
         lab.wait_until(is_told, timeout=60, every=0.5)
-        # Ours reads its file with the client connected. nutcracker is started anew.
+        # The redislab proxy reloads with the client connected; nutcracker is restarted.
         if world == "redis":
             with pytest.raises(redis.ConnectionError):
                 held.can_read(timeout=60)

@@ -1,4 +1,4 @@
-"""The sweeps over the settings of Sentinel: what they measure, and that trouble is fair to all."""
+"""The Sentinel parameter sweeps: their measurements, and identical faults for all settings."""
 
 from statistics import mean
 
@@ -25,7 +25,7 @@ def test_a_take_over_goes_through_its_moments_in_order():
         moments = [each.noticed, each.agreed, each.elected, each.promoted, each.switched]
         assert moments == sorted(moments)
         assert each.switched <= each.served < each.down_after_ms / 1000 + 3
-        # The kernel of a killed server refuses connections: the wait begins at once.
+        # The kernel refuses connections to a killed server, so the timeout starts at once.
         assert 0 <= each.noticed - each.down_after_ms / 1000 < 0.3
     assert found == take_overs((1000, 4000), (1, 2))
 
@@ -92,13 +92,13 @@ def test_as_many_replicas_are_away_at_once_as_parallel_syncs_allows(parallel_syn
     assert max(moving.away) == parallel_syncs
     assert (moving.away[0], moving.away[-1]) == (0, 0)
     looks = sum(moving.away) / len(moving.away) * moving.times[-1]
-    assert looks == pytest.approx(3 * 1.0, rel=0.3)  # each is away for the time of a copy
+    assert looks == pytest.approx(3 * 1.0, rel=0.3)  # each is down for one full sync
 
 
 def test_what_all_sentinels_see_no_quorum_filters_and_what_each_sees_for_itself_it_does():
     stalls = noticed_together("stalls", 30, seed=1)
     links = noticed_together("all links", 30, calm_seconds=10.0, seed=1)
-    # A stall is noticed as often as the law says, and by all if by one.
+    # Stalls are detected as often as the formula predicts, and usually by all Sentinels.
     assert stalls[0] == pytest.approx(30 * noticed_share(1000), abs=4)
     assert stalls[2] >= 0.7 * stalls[0]
     assert links[0] > 5

@@ -1,4 +1,4 @@
-"""A second thread in `sim` gets a message whatever the timing, and a lab can change threads."""
+"""In `sim`, use from a second thread is always reported, but a lab can move between threads."""
 
 import asyncio
 import time

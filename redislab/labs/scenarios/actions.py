@@ -1,8 +1,8 @@
-"""What can be done to a lab, as plain data that turns into JSON and into code.
+"""Actions on a lab, as plain data that can be serialized to JSON or Python code.
 
-An `Action` is one thing that is done at one moment: a fault, or what a reader does with a client,
-with a Sentinel or with a pool of shards. Which of them a lab can do, its kind says (`kinds.py`).
-Schedules (`redislab/chaos/`) and scenarios (`scenario.py`) are lists of them.
+An `Action` is one operation at one point in time: a fault, or an operation on a client, a Sentinel
+or a shard pool. `kinds.py` lists the actions that each type of lab supports. Chaos schedules
+(`redislab/chaos/`) and scenarios (`scenario.py`) are lists of actions.
 
 ```json
 {"at": 4.2, "do": "kill", "a": "redis-1"}
@@ -73,12 +73,12 @@ FAULTS: tuple[Do, ...] = (
     "jump",
     "drop",
 )
-# The lab's own questions to its nodes: they are messages too, and take some time.
+# The lab's own queries to its nodes. They send messages and take time, so they are recorded too.
 LOOKS: tuple[Do, ...] = ("look", "ask")
 
-# What only the simulation can do.
+# Actions that only the simulation supports.
 OF_SIM_ONLY = frozenset({"power_off", "drift", "jump"})
-# The first node of every lab: whom a client on a new host may ask.
+# The node that a "host" action creates a client for, in order to register the new host.
 _FIRST = "redis-1"
 
 Sides = tuple[tuple[str, ...], ...]
@@ -86,30 +86,29 @@ Sides = tuple[tuple[str, ...], ...]
 
 @dataclass(frozen=True, slots=True)
 class Action:
-    """One thing that is done to a lab.
+    """One operation on a lab at a point in time.
 
     Attributes:
-        at: when, in seconds: of the lab's clock, or since a schedule began.
-        do: what; "kill" and the like are methods of a lab. "write" starts a client that writes,
-            "stop" stops it and "find_lost" asks which of its writes are gone; "say" is what a
-            cell's own client sends (`spoken.py`), and "host" is a client on a host of its own;
-            "look" is a snapshot of the lab, and "ask" one of its Sentinels or proxies alone.
-        a: to which node, or the first host of a link; a "heal" without hosts heals all; the host of
-            a client that writes; the name of a client.
-        b: the second host of a link.
-        direction: of a cut.
-        seconds: of a delay one way; by how many a clock jumps.
-        jitter: of a delay.
-        rate: at which a clock runs from now on; writes a second.
-        kept: when the power fails, the share of what was not synced that is there all the same;
-            None leaves it to chance.
-        wipe: a node is started again without its files.
-        options: of a client that writes; else further arguments, by name.
-        sides: of a partition.
-        between: the hosts that are on no side of it.
-        times: how many looks there are, one after the other.
-        every: seconds from the end of a look to the next one.
-        refused: what the answer was, if a node refused it or broke it off.
+        at: The time in seconds: lab time, or the time since a chaos schedule started.
+        do: The operation. Most are lab methods, such as "kill". "write" starts a writer, "stop"
+            stops it, and "find_lost" checks it for lost writes. "say" is traffic from a cell's own
+            client (`client_traffic.py`), and "host" adds a client host. "look" is a `snapshot`
+            call, and "ask" a `topology` call.
+        a: The node, the first host of a link, a writer's host, or a client's name. A "heal" without
+            hosts heals all links.
+        b: The second host of a link.
+        direction: The direction of a cut.
+        seconds: The one-way delay, or the size of a clock jump.
+        jitter: The jitter of a delay.
+        rate: The speed of a drifting clock, or a writer's writes per second.
+        kept: The fraction of unsynced data that survives a power failure. None is random.
+        wipe: Whether a restart deletes the node's files.
+        options: A writer's client options, or further keyword arguments of the method.
+        sides: The sides of a partition.
+        between: The hosts that stay connected to all sides of a partition.
+        times: The number of consecutive polls that this action stands for.
+        every: Seconds from the end of one poll to the start of the next.
+        refused: The error, if a node rejected or aborted the operation.
     """
 
     at: float
@@ -130,12 +129,12 @@ class Action:
     refused: str = ""
 
     def apply(self, lab: RecordedLab) -> None:
-        """Do it, unless it makes no sense any more: a node that is down cannot be paused.
+        """Perform the action on a lab. Killing, pausing or resuming a dead node does nothing.
 
         Raises:
-            redis.RedisError: a Sentinel refuses, or the master does not answer.
+            redis.RedisError: A Sentinel returns an error, or the master does not respond.
         """
-        its: Any = lab  # with the methods of its kind
+        its: Any = lab  # some methods exist only in subclasses
         match self.do:
             case "heal":
                 lab.heal(self.a or None, self.b or None)
@@ -170,7 +169,7 @@ class Action:
             case "restart":
                 lab.restart(self.a, wipe=self.wipe)
             case "power_off":
-                # Also after its process has ended, whose last writes may not be on the disk yet.
+                # Applies to a dead process too: its last writes may not be on disk yet.
                 lab.power_off(self.a, kept=self.kept)
             case "kill" | "pause" | "resume":
                 if lab.place.state(self.a) in {"running", "paused"}:
@@ -179,7 +178,7 @@ class Action:
                 getattr(its, self.do)(*([self.a] if self.a else []), **self.options)
 
     def renamed(self, names: Mapping[str, str]) -> Action:
-        """The same with other names for some hosts."""
+        """Return a copy with host names replaced according to a mapping."""
         if not names:
             return self
 
@@ -191,7 +190,7 @@ class Action:
         return replace(self, a=a, b=b, sides=sides, between=anew(*self.between))
 
     def code(self) -> str:
-        """The line of Python that does it; empty for a look. What was refused is a remark."""
+        """Return the action as Python code: empty for a poll, and a comment if it was rejected."""
         line = self._line()
         return f"# {line}  was refused: {self.refused}" if self.refused else line
 
@@ -231,19 +230,19 @@ class Action:
         return f"lab.{self.do}({', '.join(words)})"
 
     def to_dict(self) -> dict[str, Any]:
-        """As plain data, without what is as it would be anyhow."""
+        """Return the action as a dict, omitting the fields that have their default values."""
         default = Action(0.0, self.do)
         told = asdict(self).items()
         return {k: v for k, v in told if k in {"at", "do"} or v != getattr(default, k)}
 
 
 def program(actions: Iterable[Action], begin: float, end: float) -> list[str]:
-    """The lines of a program that does things to `lab`, each at its time, and then waits.
+    """Return Python lines that perform actions on `lab`, with `run_for` calls between them.
 
     Args:
-        actions: in order of time; looks are left out.
-        begin: when it begins, in seconds of the same clock.
-        end: when it is over.
+        actions: The actions in time order. Polls are skipped.
+        begin: The start time, in seconds on the actions' clock.
+        end: The time to run until after the last action.
     """
     lines = []
     before = begin
@@ -258,7 +257,7 @@ def program(actions: Iterable[Action], begin: float, end: float) -> list[str]:
 
 
 def clocked(actions: Iterable[Action], end: float) -> list[str]:
-    """The same by the lab's own clock, which begins when the lab does."""
+    """Like `code_with_delays`, but with `run_until` calls at absolute lab times."""
     lines = []
     now = "lab.run_until(0.0)"
     for moment, line in [*((each.at, each.code()) for each in actions), (end, "")]:
@@ -271,13 +270,13 @@ def clocked(actions: Iterable[Action], end: float) -> list[str]:
 
 
 def _wait(seconds: float) -> list[str]:
-    """The line that waits; none for less than a millisecond, which is what a look may take."""
+    """Return the `run_for` line for a gap, or no line if it rounds to zero milliseconds."""
     text = f"{seconds:.3f}".rstrip("0").rstrip(".")
     return [] if seconds <= 0 or text == "0" else [f"lab.run_for({text})"]
 
 
 def builtin(number: object) -> int | float:
-    """A number of numpy's, say, as JSON knows them; raises TypeError for what is none."""
+    """Convert a number, such as a numpy scalar, to int or float; raise TypeError otherwise."""
     if isinstance(number, Integral):
         return int(number)
     if isinstance(number, Real):
@@ -286,6 +285,6 @@ def builtin(number: object) -> int | float:
 
 
 def actions_json(head: Mapping[str, Any], actions: Iterable[Action]) -> str:
-    """An object as JSON, one action a line."""
+    """Serialize header fields and actions as a JSON object, with one action per line."""
     lines = ",\n  ".join(json.dumps(each.to_dict(), default=builtin) for each in actions)
     return f'{json.dumps(head, default=builtin)[:-1]},\n "actions": [\n  {lines}]}}\n'

@@ -1,6 +1,6 @@
-"""What was done to a lab, in order, as it is done.
+"""The time-ordered record of the actions on a lab.
 
-The lab's own looks at its nodes are written down as well. Many at a steady pace are one entry.
+The lab's own polls of its nodes are recorded too. Polls at a steady interval share one entry.
 """
 
 from __future__ import annotations
@@ -14,43 +14,43 @@ from typing import Any
 from redislab.labs.scenarios.actions import Action, Do
 from redislab.labs.scenarios.spoken import SPOKEN_BYTES_MAX, SPOKEN_TIMES_MAX
 
-# Whether what is done now is part of something that is written down as a whole. What was put off
-# (`Lab.after`) and comes meanwhile has a context of its own, and is no part of it.
+# Whether the current operation is nested in one that is recorded as a whole. A scheduled call
+# (`Lab.after`) that fires meanwhile has its own context, so it is still recorded.
 _IS_PART: ContextVar[bool] = ContextVar("redislab_is_part", default=False)
 
 
 class History:
-    """What was done to a lab, in order.
+    """The recorded actions on a lab, in time order.
 
     Attributes:
-        actions: so far.
-        is_open: whether the lab has begun.
-        is_whole: whether it has all that clients have said; they may have said too much.
+        actions: The actions so far.
+        is_started: Whether the lab has finished starting up, so that recording is on.
+        is_complete: False once client traffic has exceeded the limits and was discarded.
     """
 
     def __init__(self) -> None:
         self.actions: list[Action] = []
         self.is_open = False
         self.is_whole = True
-        self._spoken = [0, 0]  # bytes, and how often
-        # When the last look was over, and the one span of time that has passed since; None after
-        # anything else.
+        self._spoken = [0, 0]  # bytes, and number of sends
+        # The end time of the last poll, and the single run duration since then. Any other activity
+        # resets the end time to None.
         self._looked: float | None = None
         self._span: float | None = None
 
     @property
     def is_writing(self) -> bool:
-        """Whether what is done now is written down for itself."""
+        """Whether the current operation gets its own entry."""
         return self.is_open and not _IS_PART.get()
 
     def add(self, action: Action) -> None:
-        """Something was done, or is begun."""
+        """Record an action that has finished or is starting."""
         if self.is_writing:
             self._insert(action)
             self._looked = None
 
     def spoke(self, at: float, node: str, host: str, line: int, said: bytes | None) -> None:
-        """A cell's own client has sent something; see `spoken.py`."""
+        """Record bytes that a cell's own client sent; see `client_traffic.py`."""
         if not self.is_whole or not self.is_writing:
             return
         self._spoken[0] += len(said or b"")
@@ -62,21 +62,21 @@ class History:
         self.add(Action(at, "say", node, host, options={"line": line, "said": said}))
 
     def correct(self, action: Action, *put: Action) -> None:
-        """Something else came of what was begun, or nothing."""
+        """Replace a recorded action, or remove it if no replacement is given."""
         for place, each in enumerate(self.actions):
             if each is action:
                 self.actions[place : place + 1] = put
                 return
 
     def passed(self, seconds: float) -> None:
-        """The lab let time pass."""
+        """Note that the lab has run for some seconds, to detect evenly spaced polls."""
         if self._span is None:
             self._span = seconds
         else:
             self._looked = None
 
     def looked(self, do: Do, began: float, ended: float, *, briefly: bool = False) -> None:
-        """The lab has asked its nodes; briefly is with less of INFO."""
+        """Record a poll, merging evenly spaced ones. A `brief` poll requests less of INFO."""
         if not self.is_writing:
             return
         options = {"brief": True} if briefly else {}
@@ -95,7 +95,7 @@ class History:
         self._looked, self._span = ended, None
 
     def _insert(self, action: Action) -> None:
-        """Put it in its place: what has come while it was done is written down already."""
+        """Insert an action in time order; actions that started during it are already recorded."""
         place = len(self.actions)
         while place and self.actions[place - 1].at > action.at:
             place -= 1
@@ -103,7 +103,7 @@ class History:
 
 
 def as_it_is(value: Any) -> Any:
-    """An argument as it is now: whoever has made a list or a dictionary may go on to change it."""
+    """Copy nested dicts and lists, so that the caller's later changes do not affect the record."""
     if isinstance(value, Mapping):
         return {name: as_it_is(each) for name, each in value.items()}
     return [as_it_is(each) for each in value] if isinstance(value, list) else value
@@ -111,7 +111,7 @@ def as_it_is(value: Any) -> Any:
 
 @contextmanager
 def whole_thing() -> Iterator[None]:
-    """What is done in here is part of one thing that is written down."""
+    """Do not record the operations in this block, which are part of one recorded action."""
     token = _IS_PART.set(True)
     try:
         yield

@@ -1,11 +1,10 @@
-"""The kinds of labs that a scenario can be of, and how their arguments turn into plain data.
+"""The lab types that scenarios support, and the serialization of their arguments.
 
-A `Kind` is what a scenario has to know of a lab: its name in the file, the nodes that it begins
-with, and what can be done to it beside what can be done to every lab. Which arguments it takes, and
-of which types, stands where the lab is made; a kind adds the bounds of the numbers.
+A `LabKind` describes a type of lab: its name in scenario files, its initial nodes, and the actions
+that it supports beyond the common ones. Argument names and types come from the lab's constructor;
+the kind adds the bounds of the numeric ones.
 
-One more kind of lab is one more entry in `KINDS`, and the names of what it alone can do in
-`actions.py`.
+To support another lab, add an entry to `KINDS`, and add its specific actions to `actions.py`.
 """
 
 from __future__ import annotations
@@ -27,12 +26,12 @@ NODES_MAX = 50
 FIRST_PORT = 6379
 _MS = (1, 86_400_000)
 _MANY = (1, NODES_MAX)
-# Arguments that are objects with figures: where their class is.
+# Arguments whose values are dataclasses, with the module and name of each class.
 OBJECTS = {
     "faults": ("redislab.worlds.sim.faults", "Faults"),
     "work": ("redislab.worlds.sim.work", "Work"),
 }
-# Further options of worlds that a scenario may have.
+# The other world options that a scenario may contain, with their types.
 OPTIONS: dict[str, Any] = {
     "messages_max": int | None,
     "bytes_max": int | None,
@@ -43,16 +42,16 @@ OPTIONS: dict[str, Any] = {
 
 @dataclass(frozen=True, slots=True)
 class Kind:
-    """A kind of lab.
+    """The description of a type of lab that scenarios need.
 
     Attributes:
-        name: what stands under "lab" in a scenario's file.
-        module, lab: where its class is, and what that is called.
-        nodes: the names of the nodes that it begins with, from all of its arguments.
-        own: what can be done to it beside what can be done to every lab.
-        bounds: the least and the most of arguments that are whole numbers.
-        learns_by_looking: whether some of what happens is known only to a lab that looks often.
-        named_by_port: whether its servers are named after their ports, which only "sim" repeats.
+        name: The value of "lab" in a scenario file.
+        module, lab: The module and the name of the lab class.
+        nodes: Returns the names of the initial nodes, given all constructor arguments.
+        extra_actions: The actions that it supports beyond those of every lab.
+        bounds: The minimum and maximum of each integer argument.
+        needs_polling: Whether the lab detects some events only by polling frequently.
+        named_by_port: Whether servers are named after their ports, which only "sim" reproduces.
     """
 
     name: str
@@ -66,35 +65,35 @@ class Kind:
 
     @property
     def can(self) -> tuple[Do, ...]:
-        """All that can be done to it."""
+        """The names of all actions that this type of lab supports."""
         return (*FAULTS, "partition", "host", "look", "ask", *self.own, "cli")
 
     @property
     def made_by(self) -> Any:
-        """The lab's class."""
+        """The lab class, imported on first use."""
         return getattr(import_module(self.module), self.lab)
 
     def usual(self) -> dict[str, Any]:
-        """The arguments, as they are if nobody says otherwise; the seed is none of them."""
+        """Return the default constructor arguments, except the seed."""
         return {k: v for k, v in defaults(self.made_by.__init__).items() if k != "seed"}
 
     def names_by_place(self, setup: Mapping[str, Any], many: int) -> list[str]:
-        """What a scenario calls so many servers that are named after ports; else empty.
+        """Return the names that a scenario uses for servers named after ports, or an empty list.
 
-        It calls them as "sim" does, in the order of their start, whichever ports they had.
+        These are the names from "sim", in start order, regardless of the actual ports.
         """
         return _ports(setup, many) if self.named_by_port else []
 
     def setup_of(self, arguments: Mapping[str, Any]) -> dict[str, Any]:
-        """The arguments of a lab as plain data, without those that are as they would be anyhow.
+        """Return the non-default constructor arguments as JSON-serializable data.
 
         Raises:
-            ValueError: one of them is an object that JSON has no words for.
+            ValueError: An argument cannot be serialized.
         """
         return {k: plain(k, v) for k, v in unusual(self.made_by.__init__, arguments).items()}
 
     def checked(self, told: object) -> dict[str, Any]:
-        """Arguments out of JSON; raises ValueError for what cannot be."""
+        """Return a scenario file's "setup" object as a dict; raise ValueError if it is invalid."""
         require(isinstance(told, Mapping), f"setup is an object with the arguments of {self.lab}")
         setup: dict[str, Any] = dict(told)  # type: ignore[call-overload]
         known = [*self.usual(), *OBJECTS, *OPTIONS]
@@ -111,7 +110,7 @@ class Kind:
         return setup
 
     def check(self, arguments: Mapping[str, Any]) -> None:
-        """Raises ValueError for an argument that no such lab has, whoever makes it."""
+        """Raise ValueError if a constructor argument has the wrong type or is out of range."""
         types = get_type_hints(self.made_by.__init__) | OPTIONS
         bounds = {"seed": (-(2**63), 2**63), **self.bounds}
         for name, value in arguments.items():
@@ -134,7 +133,7 @@ def _numbered(name: str, many: int) -> list[str]:
 
 
 def _ports(given: Mapping[str, Any], many: int) -> list[str]:
-    """Servers that are named after their ports; a simulation has all ports from the first on."""
+    """Return server names for consecutive ports, as a simulation assigns them."""
     first = given.get("port") or FIRST_PORT
     return [f"redis-{first + place}" for place in range(many)]
 
@@ -184,7 +183,7 @@ RING = Kind(
     bounds={
         "shards": _MANY,
         "proxies": _MANY,
-        # nutcracker takes a 0 for each of them.
+        # nutcracker accepts 0 for each of these.
         "server_failure_limit": (0, 1_000_000),
         "server_retry_timeout_ms": (0, _MS[1]),
         "timeout_ms": (0, _MS[1]),
@@ -225,17 +224,17 @@ KINDS = {each.name: each for each in (SENTINEL, RING, CLUSTER, STACK, SINGLE, RE
 
 
 def defaults(call: Callable[..., Any]) -> dict[str, Any]:
-    """The arguments of a call that may be left out, and what they are then."""
+    """Return the default values of a function's optional parameters."""
     known = signature(call).parameters.items()
     return {name: each.default for name, each in known if each.default is not each.empty}
 
 
 def unusual(call: Callable[..., Any], arguments: Mapping[str, Any]) -> dict[str, Any]:
-    """The arguments of a call that are not as they would be anyhow.
+    """Return the arguments of a call that differ from their defaults.
 
     Args:
-        call: whose.
-        arguments: what `locals()` is at its beginning, with the further options among them.
+        function: The called function.
+        arguments: Its `locals()` on entry, merged with its extra keyword arguments.
     """
     usual = defaults(call)
     nobodys = {"self", "__class__", "seed", "options"}
@@ -247,10 +246,10 @@ def unusual(call: Callable[..., Any], arguments: Mapping[str, Any]) -> dict[str,
 
 
 def plain(name: str, value: Any) -> Any:
-    """An argument as JSON has it.
+    """Convert an argument to JSON-serializable data.
 
     Raises:
-        ValueError: it is an object that JSON has no words for.
+        ValueError: The value cannot be serialized.
     """
     if value is None or isinstance(value, bool | int | float | str):
         return value
@@ -259,7 +258,7 @@ def plain(name: str, value: Any) -> Any:
     if isinstance(value, Mapping):
         return {str(key): plain(name, each) for key, each in value.items()}
     if isinstance(value, set | frozenset):
-        return sorted(plain(name, each) for each in value)  # their order depends on the process
+        return sorted(plain(name, each) for each in value)  # set order varies between processes
     if isinstance(value, list | tuple | range):
         return [plain(name, each) for each in value]
     if name in OBJECTS and is_dataclass(value) and not isinstance(value, type):
@@ -270,16 +269,16 @@ def plain(name: str, value: Any) -> Any:
 
 
 def unfold(name: str, value: Any) -> Any:
-    """An argument of a lab out of plain data."""
+    """Convert serialized data back into a constructor argument."""
     if name in OBJECTS:
         return _class_of(name)(**value)
-    if isinstance(value, Mapping):  # directives, of which some have several lines
+    if isinstance(value, Mapping):  # directives; a repeated one is a tuple
         return {k: tuple(each) if isinstance(each, list) else each for k, each in value.items()}
     return value
 
 
 def code_of(name: str, value: Any) -> str:
-    """An argument of a lab as it stands in a program, out of plain data."""
+    """Return the Python source for a serialized constructor argument."""
     if name in OBJECTS:
         words = ", ".join(f"{key}={each!r}" for key, each in value.items())
         return f"{OBJECTS[name][1]}({words})"
@@ -292,11 +291,11 @@ def _class_of(name: str) -> Any:
 
 
 def _fits(value: object, wanted: Any) -> bool:
-    """Whether a value is of a type, as the signature of a lab names it."""
+    """Return whether a value matches a type annotation from a lab's signature."""
     inner, kind = get_args(wanted), get_origin(wanted) or wanted
     if kind is Literal:
         return value in inner
-    if kind in {Any, Unpack}:  # further options are looked at by their names
+    if kind in {Any, Unpack}:  # extra options are validated by name
         return True
     if kind in {Union, UnionType}:
         return any(_fits(value, each) for each in inner)

@@ -59,7 +59,7 @@ def check_options(action: Action, kind: Kind) -> None:
             warnings.warn(f"{problem} (ignored)", IgnoredOptionWarning, stacklevel=3)
     for name in required:
         require(name in options, f"{do} needs the option {name!r}")
-    # A client may first read these in a task that nobody waits for.
+    # redis-py may first use these in a background task, where an error would go unnoticed.
     for name in ("socket_timeout", "socket_connect_timeout"):
         if options.get(name) is not None:
             number(options[name], f"{name} of {do}")

@@ -1,6 +1,6 @@
-"""Actions out of JSON, each of them checked: a person may have written the file.
+"""Parse and validate the actions in a scenario file, which may be handwritten.
 
-Every message says in a line what is wrong.
+Every error message describes the problem in one line.
 """
 
 from __future__ import annotations
@@ -21,23 +21,23 @@ from redislab.worlds.base import add_jump, directions
 
 _OF_LINKS = frozenset({"cut", "delay", "heal", "drop", "follow"})
 _OF_CLIENTS = frozenset({"stop", "find_lost", "stop_load"})
-# They name nothing that must be there.
+# These actions do not refer to an existing node, host or client.
 _OF_NOBODY = frozenset(
     {"write", "host", "look", "ask", "load", "add_shard", "add_master", "reload", "write_for"}
 )
-# A lab that is waited for until it has done a billion things would never come back.
+# Without limits, replaying a scenario with a billion steps would never return.
 ACTIONS_MAX = 20_000
 LOOKS_MAX = 1_000_000
 MAX_DEPTH = 20
-"""How deeply lists and objects may be nested. A recorded scenario needs six levels."""
+"""The maximum nesting depth of lists and objects. A recorded scenario needs six levels."""
 _TOO_DEEP = f"lists and objects are nested more than {MAX_DEPTH} deep"
 
 
 def read_json(text: str | bytes) -> Any:
-    """What a JSON text says, or a file with one, however it was saved.
+    """Parse JSON from text or from file contents in any supported encoding.
 
     Raises:
-        ValueError: it is none.
+        ValueError: The input is not valid JSON, or is nested too deeply.
     """
     try:
         data = plain_text(text)
@@ -70,17 +70,16 @@ def _deeper_than(value: object, levels: int) -> bool:
 def read_actions(
     told: object, nodes: Collection[str], clients: Collection[str], can: Collection[str]
 ) -> list[Action]:
-    """Actions out of JSON, in order of time.
+    """Validate the actions from a JSON document, and return them in time order.
 
     Args:
-        told: what stands under "actions".
-        nodes: the names of nodes.
-        clients: the hosts of clients that are there from the start.
-        can: what may be done.
+        data: The value of "actions".
+        nodes: The names of the initial nodes.
+        clients: The client hosts that exist from the start.
+        supported: The names of the supported actions.
 
     Raises:
-        ValueError: one is none, or it names a host that is not there; the message says what is
-            wrong.
+        ValueError: An action is invalid or refers to an unknown host. The message says why.
     """
     require(isinstance(told, list), f"actions are a list, not {_short(told)}")
     listed: list[object] = told  # type: ignore[assignment]
@@ -98,16 +97,16 @@ def read_actions(
 
 
 def require(fits: object, what: str) -> None:
-    """Raises ValueError, which says what is wrong, unless it fits."""
+    """Raise ValueError with a message unless the condition is true."""
     if not fits:
         raise ValueError(what)
 
 
 def made(kind: type[Any], told: object) -> Any:
-    """A dataclass out of JSON.
+    """Create a dataclass instance from a JSON object.
 
     Raises:
-        ValueError: it does not fit.
+        ValueError: The data is not an object, or its keys do not match the fields.
     """
     if not isinstance(told, Mapping):
         wrong = f"{kind.__name__} is an object with names, not {_short(told)}"
@@ -123,10 +122,10 @@ def made(kind: type[Any], told: object) -> Any:
 
 
 def number(told: object, name: str, least: float = 0.0) -> float:
-    """A number out of JSON, checked.
+    """Validate a finite number and return it as a float.
 
     Raises:
-        ValueError: it is none, or below the least.
+        ValueError: The value is not a finite number, or is below the minimum.
     """
     is_real = isinstance(told, Real) and not isinstance(told, bool)
     # Not `isfinite`, which raises for an integer that is too large for a float.
@@ -138,7 +137,7 @@ def number(told: object, name: str, least: float = 0.0) -> float:
 
 
 def duration(value: object, name: str) -> float:
-    """Validate seconds from JSON that a lab has to run through.
+    """Validate a duration in lab time and return it as a float.
 
     Raises:
         ValueError: The value is not a number, or is negative or beyond `MAX_RUN_SECONDS`.
@@ -167,10 +166,10 @@ def check_jumps(actions: Iterable[Action], *, is_cluster: bool) -> None:
 
 
 def whole(told: object, name: str, least: int, most: int) -> int:
-    """A whole number out of JSON, checked.
+    """Validate an integer within inclusive bounds and return it.
 
     Raises:
-        ValueError: it is none, or out of bounds.
+        ValueError: The value is not an integer, or is out of bounds.
     """
     if not isinstance(told, int) or isinstance(told, bool) or not least <= told <= most:
         raise ValueError(f"{name} is a whole number from {least} to {most:,}, not {_short(told)}")
@@ -229,12 +228,12 @@ def _names(told: object, name: str) -> tuple[str, ...]:
 
 @dataclass(frozen=True, slots=True)
 class _There:
-    """Who is there while a scenario goes on, by name; dicts, for the order is shown.
+    """The names that exist at a point in a scenario. Dicts keep the order for error messages.
 
     Attributes:
-        nodes: of the lab.
-        hosts: these, and where clients are.
-        clients: that the lab has started.
+        nodes: The lab's nodes.
+        hosts: The nodes and the client hosts.
+        clients: The writers and loads that the lab has started.
     """
 
     nodes: dict[str, None]
@@ -242,7 +241,7 @@ class _There:
     clients: dict[str, None] = field(default_factory=dict)
 
     def take(self, action: Action) -> None:
-        """Who has come by an action, under the name that its lab will give."""
+        """Add any node, host or client that an action creates, named as the lab will name it."""
         host = {"write": action.a, "host": action.a, "say": action.b}.get(action.do, "")
         if action.do in {"write", "load"}:
             kind = "write" if action.do == "write" else action.options.get("kind", "set")
@@ -257,7 +256,7 @@ class _There:
 
 
 def _check_names(action: Action, there: _There) -> None:
-    """Raises ValueError for a node, a host or a client that is not there when it is done."""
+    """Raise ValueError if an action refers to a node, host or client that does not exist yet."""
     known, named = there.nodes, [action.a]
     if action.do in _OF_NOBODY:
         named = []
@@ -277,6 +276,6 @@ def _check_names(action: Action, there: _There) -> None:
 
 
 def _short(told: object) -> str:
-    """A value as it is quoted in a line."""
+    """Return a value's repr, truncated to 60 characters."""
     text = repr(told)
     return text if len(text) <= 60 else f"{text[:57]}..."

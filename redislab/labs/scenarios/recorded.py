@@ -1,11 +1,10 @@
-"""A lab that writes down what is done to it, by a button or by a cell, and when.
+"""`RecordedLab`: a lab that records every action from a cell or a button, with its time.
 
-Whoever wants to see a run again needs its seed and these actions (`scenario.py`). In `sim` that is
-enough to have every byte of it again, if the lab's own looks are repeated too: each is some
-messages, and time passes while they are under way. So they are written down as well, but many at a
-steady pace as one.
+The seed and these actions are all that a replay needs (`scenario.py`). In "sim", the replay is
+byte-identical if the lab's own polls are repeated too, because each poll sends messages and takes
+time. So polls are recorded as well; those at a steady interval share one entry.
 
-What a cell says with a client of its own is heard only in labs that ask for it (`spoken.py`).
+Traffic from a cell's own clients is recorded only in labs that opt in (`client_traffic.py`).
 """
 
 from __future__ import annotations
@@ -32,100 +31,99 @@ from redislab.worlds.base import BOTH, CLIENT, OBSERVER, WorldError, host_name
 
 
 class RecordedLab(NetworkLab):
-    """Nodes that talk to each other, in a lab that knows what was done to it.
+    """A lab that records its actions, so that it can be replayed and forked.
 
     Attributes:
-        kind: what a scenario has to know of such labs.
+        kind: The description of this type of lab for scenarios.
     """
 
     kind: ClassVar[Kind]
 
     def __init__(self, arguments: Mapping[str, Any], **options: Any) -> None:
-        """Make the lab."""
-        # The arguments are `locals()` at the beginning of a lab's own `__init__`, and its further
-        # options: a scenario of it begins with them.
-        # Without the lab itself: it would hold itself alive when nobody knows it any more.
+        """Validate and record the constructor arguments, then create the world."""
+        # `arguments` is `locals()` at the start of a subclass's `__init__`, plus its extra options.
+        # Drop `self`, because the reference cycle would keep an unused lab alive.
         told = {k: as_it_is(v) for k, v in arguments.items() if v is not self}
         self.kind.check(told)
         self._write_down(told)
         super().__init__(arguments["world"], arguments["seed"], **options)
 
     def _write_down(self, arguments: Mapping[str, Any]) -> None:
-        """Get ready to write down what is done to the lab, which begins with these arguments."""
+        """Set up the recording state for a lab with these constructor arguments."""
         self._arguments = arguments
         self._history = History()
-        # What others keep with the lab, by their names for it; it lives as long as the lab.
+        # Objects that other modules attach to the lab by key, to share its lifetime.
         self.beside: dict[str, Any] = {}
         self._adopted: list[ref[RecordedLab]] = []
-        # While a scenario is carried out: the moment to stop at.
+        # During a replay, the lab time at which to stop.
         self.horizon = math.inf
         self._ear, self._voice = Ear(), Voice()
         self._hosts_known = {CLIENT, OBSERVER}
 
     @property
     def actions(self) -> tuple[Action, ...]:
-        """What was done to the lab so far. That includes the lab's own looks at its nodes."""
+        """The recorded actions so far, including the lab's own polls of its nodes."""
         return tuple(self._history.actions)
 
     def run_for(self, seconds: float) -> None:
-        """Let so many seconds pass. "sim" takes only as long as its nodes have work to do."""
+        """Run the lab for a number of seconds. "sim" skips idle time, so it is usually faster."""
         self.run_silently(seconds)
 
     def run_silently(self, seconds: float) -> None:
-        """Let that much time pass, without a look at the nodes that nobody has asked for."""
+        """Run the lab for a number of seconds, without the automatic polls of a subclass."""
         super().run_for(seconds)
         self._history.passed(seconds)
 
     def kill(self, node: Named | None = None) -> None:
-        """Kill a node, as `kill -9` does. Its process is gone at once; its files stay."""
+        """Kill a node, like `kill -9`. The process ends immediately; its files remain."""
         at, name = self.now, self._one(node)
         super().kill(name)
         self._history.add(Action(at, "kill", name))
 
     def power_off(self, node: Named | None = None, *, kept: float | None = None) -> None:
-        """Cut the power of a node's host. Other nodes get no notice, and unsynced data may be lost.
+        """Cut the power of a node's host. Peers are not notified, and unsynced data may be lost.
 
         Args:
             node: The node.
-            kept: The share of unsynced data that reaches the disk all the same, from 0 to 1. None
-                leaves it to chance.
+            unsynced_fraction: The fraction of unsynced data that still reaches the disk, from 0 to
+                1. None picks it at random.
 
         Raises:
-            WorldError: The world is not "sim". Use `kill` there.
+            WorldError: The world is not "sim". Use `kill` instead.
         """
         at, name = self.now, self._one(node)
         super().power_off(name, kept=kept)
         self._history.add(Action(at, "power_off", name, kept=kept))
 
     def restart(self, node: Named | None = None, *, wipe: bool = False) -> None:
-        """Start a node again, at the same address and with the files that it left.
+        """Restart a node at the same address, with its existing files.
 
         Args:
             node: The node.
-            wipe: Deletes the files first.
+            wipe: Delete the files first.
         """
         at, name = self.now, self._one(node)
         super().restart(name, wipe=wipe)
         self._history.add(Action(at, "restart", name, wipe=wipe))
 
     def pause(self, node: Named | None = None) -> None:
-        """Stop a node, as `kill -STOP` does. It stands still, and its connections stay open."""
+        """Suspend a node, like `kill -STOP`. Its connections stay open."""
         at, name = self.now, self._one(node)
         super().pause(name)
         self._history.add(Action(at, "pause", name))
 
     def resume(self, node: Named | None = None) -> None:
-        """Let a paused node go on, as `kill -CONT` does."""
+        """Resume a paused node, like `kill -CONT`."""
         at, name = self.now, self._one(node)
         super().resume(name)
         self._history.add(Action(at, "resume", name))
 
     def drift(self, node: Named, rate: float) -> None:
-        """Let a host's clock run faster or slower.
+        """Make a host's clock run fast or slow.
 
         Args:
             node: The host.
-            rate: Seconds that its clock counts in a true second, such as 1.01.
+            rate: The seconds that its clock advances per second of lab time, such as 1.01.
 
         Raises:
             WorldError: The world is not "sim", so clocks cannot be set.
@@ -136,11 +134,11 @@ class RecordedLab(NetworkLab):
         self._history.add(Action(at, "drift", str(node), rate=rate))
 
     def jump(self, node: Named, seconds: float) -> None:
-        """Let a host's clock jump.
+        """Step a host's clock forward or backward.
 
         Args:
             node: The host.
-            seconds: How far ahead; a negative number sets the clock back.
+            seconds: The size of the step. A negative number sets the clock back.
 
         Raises:
             ValueError: The host's jumps would add up to more than 10,000,000,000 seconds ahead
@@ -153,33 +151,32 @@ class RecordedLab(NetworkLab):
         self._history.add(Action(at, "jump", str(node), seconds=seconds))
 
     def cut(self, a: Named, b: Named, direction: str = BOTH) -> None:
-        """Let nothing through between two hosts.
+        """Block all traffic between two hosts.
 
-        Each node is a host of its own, by the name of the node. "client" is the host of the lab's
-        clients and of all other programs.
+        Each node runs on its own host, which has the node's name. The lab's clients and all other
+        programs run on the host "client".
 
         Args:
             a: The first host.
             b: The second host.
-            direction: "both", or only one way: "a->b" or "b->a".
+            direction: "both", or one direction only: "a->b" or "b->a".
         """
         at = self.now
         super().cut(a, b, direction)
         self._history.add(Action(at, "cut", str(a), str(b), direction))
 
     def partition(self, *sides: Side, between: Side = ()) -> None:
-        """Split the network, so that nothing gets from one side to another.
+        """Partition the network, blocking all traffic between the sides.
 
-        Hosts that you do not name stay together as one more side. So `lab.partition(["redis-1",
-        "client"])` cuts these two off from all others. Earlier cuts stay. `heal` undoes all of
-        them.
+        The hosts that you do not list form one more side, so `lab.partition(["redis-1", "client"])`
+        isolates these two from all others. Earlier cuts remain. `heal` removes all of them.
 
         Args:
             sides: The hosts of each side: nodes, "client", and other hosts that have clients.
-            between: Hosts that reach all sides, and that all sides reach.
+            between: Hosts that stay connected to all sides.
 
         Raises:
-            ValueError: A host does not exist or is on two sides. Nothing is cut then.
+            ValueError: A host does not exist or is on two sides. Nothing is cut in that case.
         """
         at = self.now
         named, others = tuple(tuple(names_of(side)) for side in sides), tuple(names_of(between))
@@ -192,18 +189,18 @@ class RecordedLab(NetworkLab):
         Args:
             a: The first host.
             b: The second host.
-            seconds: The latency that is added to each way.
-            jitter: Seconds of random latency on top of it, at most.
+            seconds: The latency to add in each direction.
+            jitter: The maximum additional random latency, in seconds.
         """
         at = self.now
         super().delay(a, b, seconds, jitter)
         self._history.add(Action(at, "delay", str(a), str(b), seconds=seconds, jitter=jitter))
 
     def heal(self, a: Named | None = None, b: Named | None = None) -> None:
-        """Undo all cuts and delays, or only those between two hosts.
+        """Remove all cuts and delays, or only those between two hosts.
 
         Raises:
-            ValueError: Only one host is named.
+            ValueError: Only one host is given.
         """
         at = self.now
         super().heal(a, b)
@@ -211,44 +208,44 @@ class RecordedLab(NetworkLab):
         self._history.add(Action(at, "heal", one, other))
 
     def drop(self, a: Named, b: Named) -> None:
-        """Break the connections between two hosts once.
+        """Reset the open connections between two hosts.
 
-        Data under way is lost, and both ends see a reset. New connections work.
+        Data in flight is lost, and both ends see a reset. New connections work.
         """
         at = self.now
         super().drop(a, b)
         self._history.add(Action(at, "drop", str(a), str(b)))
 
     def _clocks(self) -> Any:
-        """The world, if it has clocks that can be set."""
+        """Return the world; raise WorldError unless its clocks can be set."""
         world = self._world
         if world.name != "sim":
             raise WorldError(f"the world {world.name!r} cannot set a clock: say world='sim'")
         return world
 
     def view(self, name: str = "") -> Any:
-        """A picture of the lab. It is live in a notebook, and a recording on a page.
+        """Return a view of the lab: interactive in a notebook, and a recording on a book page.
 
         Args:
-            name: Which picture, for labs that have several. A `ReplicationLab` has "topology", who
-                follows whom and how many bytes behind, and "backlog", the part of the replication
-                stream that the master keeps, with the place of each replica in it.
+            name: The view, for labs that have several. A `ReplicationLab` has "topology", which
+                shows the replication links and each replica's lag in bytes, and "backlog", which
+                shows the master's replication backlog with each replica's offset.
 
         Raises:
-            ValueError: There is no such picture of this lab.
+            ValueError: The lab has no such view.
         """
         from redislab.views.labs import view_of
 
         return view_of(self, name)
 
-    # -- the same again --------------------------------------------------------------------------
+    # -- scenarios and replay --------------------------------------------------------------------
 
     def scenario(self) -> Scenario:
-        """The arguments of the lab and all that was done to it so far, to run it again.
+        """Return the lab's arguments and actions so far, as a scenario that can be replayed.
 
         Raises:
-            ValueError: An argument cannot be written as JSON, or clients of cells have sent more
-                than a scenario can hold.
+            ValueError: An argument cannot be serialized as JSON, or the cells' clients have sent
+                more traffic than a scenario can hold.
         """
         if not self._history.is_whole:
             raise ValueError(
@@ -269,21 +266,21 @@ class RecordedLab(NetworkLab):
         *,
         world: str | None = None,
     ) -> Self:
-        """Make a lab, and do to it what a scenario says.
+        """Create a lab and replay a scenario on it.
 
         Args:
-            scenario: The scenario, also as JSON.
-            until: The moment to stop at, in seconds of the lab's clock. None goes to the end.
-            world: The world to run it in. None means that of the scenario.
+            scenario: A `Scenario` or its JSON.
+            until: The lab time to stop at, in seconds. None replays to the end.
+            world: The world to run in. None means the scenario's own.
 
         Raises:
-            ValueError: This is not a scenario of such a lab. The message names what is wrong.
+            ValueError: The scenario is invalid or for another type of lab. The message says why.
         """
         return cast("Self", cls.read_scenario(scenario).play(until, world=world))
 
     @classmethod
     def read_scenario(cls, scenario: Scenario | str | bytes) -> Scenario:
-        """A scenario of such a lab; raises ValueError as `from_scenario` does."""
+        """Parse a scenario for this type of lab; raise ValueError as `from_scenario` does."""
         if not isinstance(scenario, Scenario):
             scenario = Scenario.from_json(scenario)
         if scenario.lab != cls.kind.name:
@@ -291,16 +288,16 @@ class RecordedLab(NetworkLab):
         return scenario
 
     def fork(self, at: float | None = None) -> Self:
-        """Make another lab with the same past up to a moment. All of it is done again for that.
+        """Return a new lab with the same history up to a given time, by replaying it.
 
-        This lab stays as it is. The fork ends when this lab is closed, or when its cell is run
+        This lab is not changed. The fork closes when this lab is closed, or when its cell runs
         again.
 
         Args:
-            at: The moment, in seconds of the lab's clock. None means now.
+            at: The lab time to fork at, in seconds. None means now.
 
         Raises:
-            WorldError: The world is not "sim", so a run cannot be repeated.
+            WorldError: The world is not "sim", so the run is not reproducible.
         """
         if self.world != "sim":
             raise WorldError(f"a run in the world {self.world!r} cannot be repeated: use 'sim'")
@@ -311,9 +308,9 @@ class RecordedLab(NetworkLab):
         return cast("Self", other)
 
     def glance(self) -> Any:
-        """A snapshot for a picture: in "sim", `info` has only replication and keys.
+        """Return a cheaper snapshot: in "sim", `info` has only the replication and keyspace fields.
 
-        A view takes four a second, and most of a snapshot's cost is the rest of INFO.
+        A view takes four snapshots per second, and the rest of INFO is most of their cost.
         """
         self._sections = ("replication", "keyspace") if self.world == "sim" else ()
         try:
@@ -325,27 +322,27 @@ class RecordedLab(NetworkLab):
 
     @contextmanager
     def _making(self) -> Iterator[None]:
-        """Its nodes are started in here; from then on what is done to it is written down."""
+        """Wrap the startup of the nodes, and begin recording actions once it has finished."""
         with super()._making():
             yield
         self._history.is_open = True
 
     def cli(self, command: str, node: Named | None = None, *, password: str | None = None) -> str:
-        """What redis-cli prints for a command.
+        """Run a command and return the reply as redis-cli would print it.
 
         Args:
             command: The command line, such as "INFO memory".
-            node: The node that gets it.
-            password: The password, as for redis-cli's -a.
+            node: The node to send it to.
+            password: The password, like `redis-cli -a`.
         """
         told = {"command": command} | ({} if password is None else {"password": password})
         with self.done("cli", self._one(node), **told):
             return super().cli(command, node, password=password)
 
     def _heard(self, client: redis.Redis, node: Named, at: str) -> redis.Redis:
-        """Write down what a cell's client says."""
+        """Record everything that a cell's client sends, and return the client."""
         name, host = self._one(node), "" if at == CLIENT else host_name(at)
-        lab = ref(self)  # which the world holds, as it holds the client
+        lab = ref(self)  # weak, because the world keeps the client and this callback alive
 
         def hear(line: int, said: bytes | None) -> None:
             speaking = lab()
@@ -357,7 +354,7 @@ class RecordedLab(NetworkLab):
         return client
 
     def say_again(self, node: Named, at: str, told: Mapping[str, Any]) -> None:
-        """Send what a client of a cell has sent; `told` is as a scenario has it."""
+        """Resend recorded client traffic, given the options of a "say" action."""
         said, name = spoken(told), self._one(node)
         self._history.spoke(self.now, name, "" if at == CLIENT else at, told["line"], said)
         with whole_thing():
@@ -371,10 +368,10 @@ class RecordedLab(NetworkLab):
 
     @contextmanager
     def done(self, do: Do, a: str = "", **options: Any) -> Iterator[None]:
-        """Something is done that is written down as a whole, unless the lab itself refuses it.
+        """Record the block as one action after it ends, unless the lab itself raises an error.
 
-        What the lab does in its turn is part of it: whoever does it again has that as well. What
-        a node breaks off is written down too, for half of it may have happened.
+        Nested operations are not recorded, because a replay repeats them anyway. An action that
+        fails with a Redis error is still recorded, because it may have been partly applied.
         """
         action = Action(self.now, do, a, options=as_it_is(options))
         try:
@@ -387,7 +384,7 @@ class RecordedLab(NetworkLab):
 
     @contextmanager
     def doing(self, do: Do, a: str, **more: Any) -> Iterator[None]:
-        """Something is done to a node or to a client by messages, and may be refused."""
+        """Record an action before the block; mark it on a Redis error, drop it on other errors."""
         action = Action(self.now, do, a, **more)
         self._history.add(action)
         try:
@@ -401,42 +398,42 @@ class RecordedLab(NetworkLab):
 
     @contextmanager
     def looking(self, do: Do) -> Iterator[None]:
-        """The lab asks its nodes."""
+        """Record the block as one poll of the nodes."""
         began = self.now
         try:
             with whole_thing():
                 yield
         finally:
-            # In real time no run is like another, whoever looks.
+            # Real-time runs are not reproducible anyway, so their polls are not recorded.
             if self.world == "sim" and not self.closed:
                 self._history.looked(do, began, self.now, briefly=bool(self._sections))
 
     def settle_at(self, at: str) -> None:
-        """A client is on a host: one that is new is there from now on, and may be cut off."""
+        """Record a client's host when it is first used, so that later faults can refer to it."""
         at = host_name(at)
         if at not in self._hosts_known:
             self._hosts_known.add(at)
             self._history.add(Action(self.now, "host", at))
 
     def adopt(self, other: RecordedLab) -> None:
-        """Let another lab end with this one, if that is not over."""
+        """Close another lab when this one closes. Does nothing if this lab is already closed."""
         if not self.closed:
             self._adopted.append(ref(other))
 
     def close(self) -> None:
-        """Stop all nodes, and leave no process, port or thread behind.
+        """Stop all nodes and release all processes, ports and threads.
 
-        You can call it again. After it, the lab still shows its events, logs and scenario.
+        This method is idempotent. A closed lab still provides its events, logs and scenario.
 
         Raises:
-            RuntimeError: A coroutine on the lab's own loop called it.
+            RuntimeError: It was called from a coroutine on the lab's own event loop.
         """
         for each in self._adopted:
             other = each()
             if other is not None:
                 other.close()
         super().close()
-        if self.world != "sim":  # whose sockets have ended with it
+        if self.world != "sim":  # simulated sockets close with their world
             self._voice.close()
 
 

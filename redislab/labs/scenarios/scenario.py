@@ -1,9 +1,9 @@
-"""A scenario: how a lab is made, its seed, and what is done to it when. It is a run, told shortly.
+"""`Scenario`: a lab's arguments, seed and timed actions, for saving and replaying a run.
 
-`lab.scenario()` tells of a lab what was done to it so far. In `sim` that is enough to have the run
-again, byte for byte: `play` makes such a lab anew and brings it to any moment of that run, from
-where it may go on in another way. Elsewhere it does the same things at the same times, and what
-comes of them is up to the machine.
+`lab.scenario()` returns the scenario of a lab's run so far. In "sim", that is enough to reproduce
+the run byte for byte: `play` creates a new lab and brings it to any point of the run, from where
+you can continue differently. In other worlds, the same actions happen at the same times, but the
+outcome depends on the machine.
 
 ```json
 {"version": 1, "lab": "sentinel", "seed": 7, "seconds": 31.5, "setup": {"down_after_ms": 2000},
@@ -12,13 +12,13 @@ comes of them is up to the machine.
   {"at": 14.0, "do": "kill", "a": "redis-1"}]}
 ```
 
-"lab" is one of the kinds in `kinds.py`. A "look" is the lab asking its nodes for what a view shows,
-and so is an "ask". They are done again because their messages are part of the run; whoever writes a
-scenario by hand leaves them out. Servers that are named after their ports are `redis-6379`,
-`redis-6380` and so on in every world, in the order of their start.
+"lab" is one of the kinds in `kinds.py`. The actions "look" and "ask" are polls, in which the lab
+queries its nodes. They are replayed because their messages are part of the run; omit them in a
+handwritten scenario. Servers that are named after their ports are called `redis-6379`, `redis-6380`
+and so on in every world, in start order.
 
-What `Lab.after` has done is done again at its time; where the lab was waiting just then, for a look
-or for another action, right after that.
+An action from `Lab.after` is replayed at its recorded time. If the lab was blocked in a poll or
+another action at that time, it is replayed right after that.
 """
 
 from __future__ import annotations
@@ -64,8 +64,8 @@ if TYPE_CHECKING:
     from redislab.labs.scenarios.recorded import RecordedLab
 
 _MICROSECOND = 1e-6
-# Version 2 has what clients of a cell say, and labs without Sentinels. A run without these is still
-# written as version 1, which older releases read.
+# Version 2 adds client traffic and labs without Sentinels. A run that uses neither is still saved
+# as version 1, which older releases can read.
 VERSIONS = (1, 2)
 _OF_VERSION_2 = frozenset({"say", "cli", "write_for", "promote", "follow"})
 _LABS_OF_VERSION_2 = frozenset({SINGLE.name, REPLICATION.name})
@@ -73,14 +73,14 @@ _LABS_OF_VERSION_2 = frozenset({SINGLE.name, REPLICATION.name})
 
 @dataclass(frozen=True, slots=True)
 class Scenario:
-    """A run, told shortly.
+    """A replayable description of a lab's run.
 
     Attributes:
-        seed: of the lab.
-        seconds: when it is over, on the lab's clock, which begins when the lab does.
-        setup: the arguments of the lab that are not as they would be anyhow, as plain data.
-        actions: what is done, in order of time.
-        lab: the name of its kind.
+        seed: The lab's random seed.
+        seconds: The lab time at which the run ends.
+        setup: The lab's non-default constructor arguments, as plain data.
+        actions: The actions, in time order.
+        lab: The type of lab, such as "sentinel".
     """
 
     seed: int = 0
@@ -90,14 +90,14 @@ class Scenario:
     lab: str = SENTINEL.name
 
     def until(self, time: float) -> Scenario:
-        """The same up to a moment, in seconds of the lab's clock."""
+        """Return the scenario up to and including a lab time, in seconds."""
         kept = tuple(each for each in self.actions if each.at <= time)
         return replace(self, seconds=min(self.seconds, time), actions=kept)
 
     def before(self, time: float) -> Scenario:
-        """What was done when a picture was taken at this time, and not what was done right after.
+        """Return the scenario as it was when a frame was captured, without actions at that time.
 
-        The time may be rounded to a microsecond. Its end is the whole scenario.
+        The time may be rounded to a microsecond. At the end time, the whole scenario is returned.
         """
         if time >= self.seconds - _MICROSECOND:
             return self
@@ -105,11 +105,11 @@ class Scenario:
         return replace(self, seconds=time, actions=kept)
 
     def with_looks(self, begin: float, every: float) -> Scenario:
-        """The same with the lab looking at its nodes as time passes, unless it does already.
+        """Return the scenario with regular snapshots added, unless it already has some.
 
         Args:
-            begin: from when on, in seconds of the lab's clock.
-            every: seconds between two looks.
+            begin: The lab time at which polling starts, in seconds.
+            every: Seconds between two polls.
         """
         if any(each.do == "look" for each in self.actions):
             return self
@@ -124,24 +124,24 @@ class Scenario:
         return replace(self, actions=tuple(found))
 
     def without_looks(self) -> Scenario:
-        """The same without the lab's looks, for whoever wants to be at its end soon.
+        """Return the scenario without its polls, which makes it faster to replay.
 
-        A look lets time pass, and what is done after it has its own time. So the same happens, only
-        the nodes have counted fewer commands. A lab with proxies learns from its looks who was left
-        out, and goes on to ask the proxies.
+        Every action has an absolute time, so the same things happen, except that the nodes count
+        fewer commands. A lab with proxies detects ejections by polling, so it keeps the proxy
+        polls.
         """
         kept = [each for each in self.actions if each.do not in LOOKS]
         if KINDS[self.lab].learns_by_looking:
             kept = [replace(e, do="ask") if e.do in LOOKS else e for e in self.actions]
         return replace(self, actions=tuple(kept))
 
-    # -- carrying it out -------------------------------------------------------------------------
+    # -- replay ----------------------------------------------------------------------------------
 
     def start(self, world: str | None = None) -> RecordedLab:
-        """The lab at its beginning; raises what its class raises.
+        """Create the scenario's lab without replaying any action. Constructor errors propagate.
 
         Args:
-            world: where; None is the one of the scenario.
+            world: The world to run in. None means the scenario's own.
         """
         arguments = {name: unfold(name, value) for name, value in self.setup.items()}
         if world is not None:
@@ -150,11 +150,11 @@ class Scenario:
         return lab
 
     def play(self, until: float | None = None, *, world: str | None = None) -> RecordedLab:
-        """A lab that has come as far, to go on with.
+        """Create the lab, replay the scenario on it, and return it still running.
 
         Args:
-            until: to which moment, in seconds of the lab's clock; None is the end.
-            world: where; None is the one of the scenario.
+            until: The lab time to stop at, in seconds. None replays to the end.
+            world: The world to run in. None means the scenario's own.
         """
         lab = self.start(world)
         try:
@@ -170,18 +170,19 @@ class Scenario:
         until: float | None = None,
         do: Callable[[Action, RecordedLab], object] = Action.apply,
     ) -> None:
-        """Do it all to a lab that is at its beginning.
+        """Replay the actions on a newly started lab.
 
-        A Sentinel that refuses is part of the run, and so is a master that does not answer.
+        Redis errors, such as a Sentinel's refusal or a timeout, are part of the run and are
+        ignored.
 
         Args:
-            lab: made by `start`.
-            until: to which moment; None is the end.
-            do: does one action, with one look where there are several.
+            lab: A lab from `start`.
+            until: The lab time to stop at. None replays to the end.
+            do: Performs one action. It is called once for each repetition of a poll.
         """
         ends = lab.horizon = self.seconds if until is None else until
-        # A lab may look at its nodes by itself as time passes. Where the looks are written down,
-        # another one would make another run.
+        # Some labs poll their nodes automatically while they run. If the scenario has recorded
+        # polls, an extra one would change the run.
         has_looks = any(each.do in LOOKS for each in self.actions)
         run_until = partial(Lab.run_until, lab) if has_looks else lab.run_until
         actions = list(takewhile(lambda each: each.at <= ends, self.actions))
@@ -211,7 +212,7 @@ class Scenario:
     # -- as text ---------------------------------------------------------------------------------
 
     def code(self) -> str:
-        """A Python program that does the same things at the same times, looks left out."""
+        """Return a Python program that repeats the actions at the same times, without polls."""
         made_by = KINDS[self.lab].lab
         words = [f"{name}={code_of(name, value)}" for name, value in self.setup.items()]
         lines = [f"from redislab import {made_by}"]
@@ -227,7 +228,7 @@ class Scenario:
         return "\n".join(lines) + "\n"
 
     def _actions_in_code(self) -> Iterable[Action]:
-        """The actions, with an expression for each server whose name only the run will tell."""
+        """Return the actions, with expressions for server names that are known only at run time."""
         config = self.setup.get("config") or {}
         if self.setup.get("world", "sim") == "sim" and "port" not in config:
             return self.actions
@@ -239,7 +240,7 @@ class Scenario:
         return [each.renamed(names) for each in self.actions]
 
     def to_json(self) -> str:
-        """As JSON, one action a line."""
+        """Serialize the scenario as JSON, with one action per line."""
         new_actions = any(each.do in _OF_VERSION_2 for each in self.actions)
         is_new = new_actions or self.lab in _LABS_OF_VERSION_2
         head = {
@@ -253,11 +254,11 @@ class Scenario:
 
     @classmethod
     def from_json(cls, text: str | bytes) -> Self:
-        """Read what `to_json` has written.
+        """Parse and validate a scenario in the format of `to_json`.
 
         Raises:
-            ValueError: it is none, of another version, or it names what is not there; the message
-                says in a line what is wrong.
+            ValueError: The scenario is invalid, has an unsupported version, or refers to an unknown
+                name. The message describes the problem in one line.
         """
         told = read_json(_checked(text))
         if not isinstance(told, dict) or "version" not in told:
@@ -288,14 +289,14 @@ class Scenario:
 
 
 def _do_once(do: Callable[[Action, RecordedLab], object], action: Action, lab: RecordedLab) -> None:
-    """Do one action; raises ValueError, naming it, if the lab cannot use its options."""
+    """Perform one action, ignoring Redis and network errors; raise ValueError for bad options."""
     try:
         do(action, lab)
     except (redis.RedisError, OSError):
         return
     except (TypeError, KeyError, ValueError) as failure:
         if isinstance(failure, ValueError) and action.refused:
-            return  # the lab refuses what a node refused then
+            return  # the action was also rejected when it was recorded
         if not action.options:
             raise
         what = f"{action.do} at {action.at:g} s with the options {dict(action.options)!r:.200}"
@@ -303,7 +304,7 @@ def _do_once(do: Callable[[Action, RecordedLab], object], action: Action, lab: R
 
 
 class _Expression(str):
-    """Python that stands in a program without quotes."""
+    """Python source code whose repr has no quotes."""
 
     __slots__ = ()
 
@@ -312,10 +313,10 @@ class _Expression(str):
 
 
 def plain_actions(actions: Iterable[Action]) -> tuple[Action, ...]:
-    """Actions with the options of their clients as plain data.
+    """Return the actions with their options converted to JSON-serializable data.
 
     Raises:
-        ValueError: one of the options is an object that JSON has no words for.
+        ValueError: An option cannot be serialized.
     """
     return tuple(
         replace(each, options=_plain_options(each)) if each.options else each for each in actions

@@ -1,11 +1,11 @@
-"""What a cell's own clients say: heard on their connections, written down, and said again.
+"""Record and replay the bytes that a cell's own redis-py clients send.
 
-A client is redis-py's, and its connection is of a class that tells what it sends. What is written
-down is bytes, so a pipeline, a transaction and redis-py's own greeting are all the same thing. Said
-again at the same times on connections of the same order, they make the same run.
+The client gets a connection class that reports everything that it sends. Raw bytes are recorded, so
+pipelines, transactions and redis-py's handshake need no special handling. Sending them again at the
+same times, on connections opened in the same order, reproduces the run.
 
-In a scenario's file, a "say" has the words of its commands, or the bytes packed (deflate, base64)
-where these are shorter.
+In a scenario file, a "say" action holds the commands as lists of words. Long or binary data is
+stored compressed instead (deflate, base64).
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from redislab.wire.resp import bulks
 if TYPE_CHECKING:
     import redis
 
-# More than that is not written down: whoever sends it measures something.
+# Traffic beyond these limits is most likely a benchmark, and is not recorded.
 SPOKEN_BYTES_MAX = 16 * 1024 * 1024
 SPOKEN_TIMES_MAX = 10_000
 _SHORT_BYTES = 400
@@ -29,20 +29,20 @@ _SHOWN_COMMANDS = 5
 _NOT_PACKED = "packed of say is no deflated text in base64"
 
 Hear = Callable[[int, bytes | None], None]
-"""Takes the number of a connection, counted from 1, and what was sent.
+"""A callback that takes a connection number, counted from 1, and the bytes sent.
 
-That is b"" when the connection begins, and None when it ends.
+The data is b"" when the connection opens, and None when it closes.
 """
 
 
 class Ear:
-    """Hears what clients send, whose connections it counts."""
+    """Numbers the connections of clients and reports the bytes that they send."""
 
     def __init__(self) -> None:
         self._lines = 0
 
     def listen(self, client: redis.Redis, hear: Hear) -> None:
-        """Hear a client that has no connection yet."""
+        """Report a client's traffic to a callback. The client must not have connected yet."""
         pool: Any = client.connection_pool
         ear = self
 
@@ -57,7 +57,7 @@ class Ear:
 
 
 class _HeardSocket:
-    """A socket that tells what is sent."""
+    """A socket wrapper that reports every send, and the close, to a callback."""
 
     def __init__(self, sock: Any, hear: Callable[[bytes | None], None]) -> None:
         self._sock = sock
@@ -76,21 +76,21 @@ class _HeardSocket:
 
 
 class Voice:
-    """Says again what was heard."""
+    """Resends recorded client traffic on raw sockets."""
 
     def __init__(self) -> None:
         self._lines: dict[int, Any] = {}
 
     def say(self, line: int, said: bytes | None, connect: Callable[[], Any]) -> None:
-        """Send bytes on a connection. Without any it begins, and with None it ends.
+        """Send bytes on a connection. Empty data opens the connection, and None closes it.
 
         Args:
-            line: the number of the connection.
-            said: see `Hear`.
-            connect: opens one, and returns its socket.
+            connection_id: The number of the connection.
+            data: The bytes; see `TrafficCallback`.
+            connect: Opens a connection and returns its socket.
 
         Raises:
-            OSError: there is no way to the node.
+            OSError: The node is unreachable.
         """
         if said == b"":
             self._lines[line] = connect()
@@ -100,13 +100,13 @@ class Voice:
             self._lines[line].sendall(said)
 
     def close(self) -> None:
-        """End the connections that are still open."""
+        """Close the connections that are still open."""
         while self._lines:
             self._lines.popitem()[1].close()
 
 
 def plain_words(line: int, said: bytes | None) -> dict[str, Any]:
-    """What was said, as JSON has it."""
+    """Encode sent bytes as the JSON options of a "say" action."""
     if not said:
         return {"line": line} if said is None else {"line": line, "begins": True}
     if len(said) <= _SHORT_BYTES:
@@ -121,10 +121,10 @@ def plain_words(line: int, said: bytes | None) -> dict[str, Any]:
 
 
 def spoken(options: Mapping[str, Any]) -> bytes | None:
-    """The bytes that were said, out of JSON; see `Hear`.
+    """Decode the options of a "say" action into bytes; see `TrafficCallback`.
 
     Raises:
-        ValueError: these are none.
+        ValueError: The options are malformed, or the data is too large.
     """
     if "packed" in options:
         inflater = zlib.decompressobj()
@@ -147,7 +147,7 @@ def spoken(options: Mapping[str, Any]) -> bytes | None:
 
 
 def code_lines(node: str, options: Mapping[str, Any]) -> str:
-    """What was said as lines of Python, without redis-py's own greeting."""
+    """Return recorded commands as Python code, omitting redis-py's handshake."""
     commands = [
         command
         for command in RequestParser().feed(spoken(options) or b"")
