@@ -100,7 +100,7 @@ class Lab(TimedLab):
         self._closer = weakref.finalize(self, close)
         self._observers: dict[str, redis.Redis] = {}
 
-    # -- life ----------------------------------------------------------------------------------
+    # -- lifecycle -----------------------------------------------------------------------------
 
     def __enter__(self) -> Self:
         self._world.check_idle()
@@ -213,7 +213,7 @@ class Lab(TimedLab):
         kinds = dict.fromkeys(self._record.server_of(name) for name in self.nodes)
         return " and ".join(str(each) for each in kinds if each) or str(self.server)
 
-    # -- what can be done to nodes ---------------------------------------------------------------
+    # -- fault injection -------------------------------------------------------------------------
 
     def kill(self, node: Named | None = None) -> None:
         """Kill a node, like `kill -9`. The process ends immediately; its files remain."""
@@ -224,8 +224,8 @@ class Lab(TimedLab):
 
         Args:
             node: The node.
-            unsynced_fraction: The fraction of unsynced data that still reaches the disk, from 0 to
-                1. None picks it at random.
+            kept: The fraction of unsynced data that still reaches the disk, from 0 to 1. None picks
+                it at random.
 
         Raises:
             WorldError: The world is not "sim". Use `kill` instead.
@@ -288,7 +288,7 @@ class Lab(TimedLab):
         """
         self._world.heal(*(None if host is None else str(host) for host in (a, b)))
 
-    # -- what can be seen ------------------------------------------------------------------------
+    # -- inspection ------------------------------------------------------------------------------
 
     @property
     def events(self) -> EventTable:
@@ -334,7 +334,7 @@ class Lab(TimedLab):
     def snapshot(self) -> Any:
         """Query the nodes and return their current state."""
 
-    # -- talking to nodes ------------------------------------------------------------------------
+    # -- clients and commands --------------------------------------------------------------------
 
     def client(self, node: Named | None = None, *, at: str = CLIENT, **options: Any) -> redis.Redis:
         """Return a blocking redis-py client for a node.
@@ -426,7 +426,7 @@ class Lab(TimedLab):
         In "sim", the benchmark runs in virtual time, so the figures are computed, not measured.
 
         Args:
-            args: The command-line arguments: `lab.benchmark("-t", "get", "-q")`.
+            words: The command-line arguments: `lab.benchmark("-t", "get", "-q")`.
             node: The node.
 
         Raises:
@@ -436,7 +436,7 @@ class Lab(TimedLab):
 
         return report(self, self._one(node), words, self._password)
 
-    # -- for the labs ----------------------------------------------------------------------------
+    # -- helpers for subclasses ------------------------------------------------------------------
 
     @contextmanager
     def _making(self) -> Iterator[None]:

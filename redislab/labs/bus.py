@@ -235,7 +235,7 @@ class BusLab(Lab):
 
         Args:
             sent: The result of `snapshot` at that time.
-            metered_bytes: The byte count at that time. Without meters, no bytes are counted.
+            passed: The byte count at that time. Without meters, no bytes are counted.
             began: The value of `now` at that time.
         """
         now = self.snapshot()
@@ -309,10 +309,10 @@ class BusLab(Lab):
         times = (round(at - began, 3) for at in (first, last, known.seconds))
         return Detection(len(self.nodes), self.timeout, *times)
 
-    # -- inside --------------------------------------------------------------------------------
+    # -- internals -----------------------------------------------------------------------------
 
     def _begin(self, nodes: int, *, metered: bool) -> None:
-        assert isinstance(self._world, RedisWorld), "BusLab always uses the redis world"
+        assert isinstance(self._world, RedisWorld), "that is the world that was asked for"
         random = Random(f"bus/{self.seed}")
         ids = [f"{random.getrandbits(160):040x}" for _ in range(nodes)]
         ports = [free_port(with_bus=True) for _ in range(nodes)]

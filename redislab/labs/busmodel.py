@@ -173,13 +173,13 @@ def make_bus(nodes: int, timeout: float, *, seed: int = 0, trusts: bool = True) 
         nodes: The number of nodes, at least 2.
         timeout: `cluster-node-timeout`.
         seed: The seed for all random choices.
-        trust_gossip: Whether a gossip entry counts as a pong, as it does since Redis 4.0.
+        trusts: Whether a gossip entry counts as a pong, as it does since Redis 4.0.
 
     Raises:
         ValueError: There are fewer than two nodes.
     """
     if nodes < 2:
-        raise ValueError(f"a bus needs at least two nodes, not {nodes}")
+        raise ValueError(f"a bus of {nodes} nodes: it takes two to talk")
     bus = Bus(timeout, trusts, Random(f"bus/{nodes}/{timeout}/{seed}"), masters=nodes)
     # Start late enough that all earlier pongs have positive times.
     bus.looks = ceil(timeout) * LOOKS_A_SECOND
@@ -312,7 +312,7 @@ def _note(bus: Bus, node: Node, what: What, about: int, source: Node) -> None:
     bus.events.append(Happened(bus.now, node.number, what, about, source.number))
 
 
-# -- what a node does ten times a second -----------------------------------------------------------
+# -- cron ------------------------------------------------------------------------------------------
 
 
 def _look(bus: Bus, node: Node) -> None:

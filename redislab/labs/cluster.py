@@ -112,7 +112,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             if ready:
                 self._found(masters)
 
-    # -- who is who ------------------------------------------------------------------------------
+    # -- nodes and roles -------------------------------------------------------------------------
 
     @property
     def masters(self) -> list[NodeHandle]:
@@ -144,7 +144,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             if each.self_sight is not None and each.self_sight.master == name
         ]
 
-    # -- changing it -----------------------------------------------------------------------------
+    # -- cluster administration ------------------------------------------------------------------
 
     def reshard(
         self,
@@ -395,7 +395,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         names = {f"{each.host}:{each.port}": each.name for each in self.nodes.values()}
         return reigns_over(self.snapshot().owner(slot), logs, names)
 
-    # -- what can be seen ------------------------------------------------------------------------
+    # -- inspection ------------------------------------------------------------------------------
 
     def told(self) -> list[Event]:
         """Return the failure detection and failover events from the nodes' logs."""
@@ -450,7 +450,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
         """Run the lab until a condition holds; see `Lab.wait_until`."""
         return super().wait_until(condition, timeout, every=every)
 
-    # -- inside ----------------------------------------------------------------------------------
+    # -- internals -------------------------------------------------------------------------------
 
     def _new_writer(self, name: str, **options: Any) -> ClusterWriter:
         return ClusterWriter(self, name, **options)
@@ -550,7 +550,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             seen = {each: (sight.slots, sight.master) for each, sight in sights.items()}
             return seen.items() >= roles.items() and self._is_ok(name) is True
 
-        self._until_each(agrees, "did not agree with the other nodes on their roles")
+        self._until_each(agrees, "does not see what the others say of themselves")
         self.wait_until(lambda now: now.settled, _READY_SECONDS)
 
     def _sights(self, name: str) -> dict[str, Sight]:

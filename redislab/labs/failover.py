@@ -68,7 +68,7 @@ class FailoverLab(RecordedLab, Generic[WriterT]):
                 return writer
         raise KeyError(f"there is no writer {name!r}")
 
-    # -- what can be seen ------------------------------------------------------------------------
+    # -- inspection ------------------------------------------------------------------------------
 
     @property
     def events(self) -> EventTable:

@@ -108,7 +108,7 @@ def traffic(
         seconds: How long to count; the default is `timeout`. Pings come in waves, twice per
             `timeout`, so use a multiple of half of it.
         seed: The seed for all random choices.
-        trust_gossip: Whether a gossip entry counts as a pong, as it does since Redis 4.0.
+        trusts: Whether a gossip entry counts as a pong, as it does since Redis 4.0.
     """
     bus = settled(nodes, timeout, seed=seed, trusts=trusts)
     before = (bus.pings, bus.pongs, bus.believed)

@@ -146,9 +146,9 @@ def pull_the_plug(
         world: The world to run in.
         seed: The seed for all random choices.
         rate: Writes per second.
-        unsynced_fraction: See `Lab.power_off`.
+        kept: See `Lab.power_off`.
         sync_seconds: In "sim", the duration of an fsync. None means a millisecond.
-        on_sample: In "sim", called four times per second with the lab and its durability offsets.
+        on_look: In "sim", called four times per second with the lab and its durability offsets.
 
     Raises:
         ValueError: The fault is unknown, or a number is invalid.

@@ -188,7 +188,7 @@ class ReplicationLab(RecordedLab):
             if sync:
                 self.wait_until(lambda now: now.linked, timeout=_SYNC_SECONDS)
 
-    # -- who is who ------------------------------------------------------------------------------
+    # -- nodes and roles -------------------------------------------------------------------------
 
     @property
     def master(self) -> NodeHandle:
@@ -386,7 +386,7 @@ class ReplicationLab(RecordedLab):
                 self.restart(name)
         self.wait_until(lambda now: now.linked, timeout=timeout)
 
-    # -- what can be seen ------------------------------------------------------------------------
+    # -- inspection ------------------------------------------------------------------------------
 
     def snapshot(self) -> ReplicationSnapshot:
         """Return the current state of the servers. `up` is false for an unresponsive one."""

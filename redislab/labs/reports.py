@@ -22,7 +22,7 @@ def report(lab: Lab, node: str, words: Sequence[str], password: str | None) -> s
     Args:
         lab: The lab that has the node.
         node: The name of the node.
-        args: The command-line arguments.
+        words: The command-line arguments.
         password: The node's password.
 
     Raises:

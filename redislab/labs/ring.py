@@ -142,7 +142,7 @@ class RingLab(ProxyLab):
                 real = is_real(real_proxies, place)
                 self._start(NodeSpec(f"proxy-{place + 1}", lines, program="proxy", real=real))
 
-    # -- who is who ------------------------------------------------------------------------------
+    # -- nodes and roles -------------------------------------------------------------------------
 
     @property
     def shards(self) -> list[NodeHandle]:
@@ -159,7 +159,7 @@ class RingLab(ProxyLab):
         """Return the shard that owns a key while no shard is ejected."""
         return self.nodes[self.shard_of(key)]
 
-    # -- another pool ----------------------------------------------------------------------------
+    # -- changing the pool -----------------------------------------------------------------------
 
     def reload(self, **changes: Unpack[Changes]) -> None:
         """Change the proxy configuration at run time. Either all changes apply or none.
@@ -233,7 +233,7 @@ class RingLab(ProxyLab):
             self._reload(replace(self._pool, servers=servers), f"{name} is removed")
             self._retire(name)
 
-    # -- what can be seen ------------------------------------------------------------------------
+    # -- inspection ------------------------------------------------------------------------------
 
     def snapshot(self) -> RingSnapshot:
         """Return the current state of shards and proxies. `up` is false for an unresponsive one."""
@@ -250,7 +250,7 @@ class RingLab(ProxyLab):
                 self.delays,
             )
 
-    # -- inside ----------------------------------------------------------------------------------
+    # -- internals -------------------------------------------------------------------------------
 
     def _shard(self, start: Callable[[NodeSpec], NodeHandle], weight: int) -> tuple[str, Server]:
         """Start another shard, and return its name and its entry for the proxy configuration."""

@@ -78,7 +78,7 @@ class PoolSetup:
         """Return the key-to-server mapping that applies while no server is ejected.
 
         Args:
-            rng: The random source for the "random" distribution.
+            chance: The random source for the "random" distribution.
 
         Raises:
             ValueError: The hash or distribution is unknown, the hash tag is not two characters, or

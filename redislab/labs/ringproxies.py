@@ -77,7 +77,7 @@ class ProxyLab(RecordedLab):
         # Shard names by the label that the proxies use for them.
         self._labels: dict[str, str] = {}
 
-    # -- who is who ------------------------------------------------------------------------------
+    # -- nodes and roles -------------------------------------------------------------------------
 
     @property
     def proxies(self) -> list[NodeHandle]:
@@ -153,7 +153,7 @@ class ProxyLab(RecordedLab):
         proxy, at = None if proxy is None else str(proxy), host_name(at)
         asked = listed(keys)
         keys = keys if isinstance(keys, int) else asked
-        given = {name: value for name, value in locals().items() if name != "key_names"} | options
+        given = {name: value for name, value in locals().items() if name != "asked"} | options
         with self.done("load", **unusual(ProxyLab.load, given)):
             load = Load(
                 self,
@@ -194,7 +194,7 @@ class ProxyLab(RecordedLab):
         """Return a redis-py asyncio retry policy that never retries."""
         return AsyncRetry(NoBackoff(), 0)
 
-    # -- what it costs ---------------------------------------------------------------------------
+    # -- benchmarks and commands -----------------------------------------------------------------
 
     def measure(
         self,
@@ -225,7 +225,7 @@ class ProxyLab(RecordedLab):
         """Run a command and return redis-cli's output. The default node is the first proxy."""
         return super().cli(command, self._asked(node), password=password)
 
-    # -- what can be done to nodes ---------------------------------------------------------------
+    # -- fault injection -------------------------------------------------------------------------
 
     def kill(self, node: Named | None = None) -> None:
         """Kill a node, like `kill -9`. The process ends immediately; its files remain."""
@@ -239,7 +239,7 @@ class ProxyLab(RecordedLab):
         self._ejections.forgotten(name, self.now)
         super().restart(name, wipe=wipe)
 
-    # -- what can be seen ------------------------------------------------------------------------
+    # -- inspection ------------------------------------------------------------------------------
 
     def stats(self, proxy: Named | None = None) -> dict[str, Any]:
         """Return the statistics of a proxy. None means the first one.
@@ -304,7 +304,7 @@ class ProxyLab(RecordedLab):
             self.ask()  # replay treats a scenario without polls as handwritten
         return super().scenario()
 
-    # -- inside ----------------------------------------------------------------------------------
+    # -- internals -------------------------------------------------------------------------------
 
     def _reached(self, node: Named | None, at: str, options: dict[str, Any]) -> str:
         """Resolve a new client's target, register its host, and add defaults to `options`."""

@@ -168,7 +168,7 @@ class SentinelLab(FailoverLab[Writer]):
             if ready:
                 self.wait_until(lambda now: now.settled, timeout=_READY_SECONDS, every=_READY_STEP)
 
-    # -- who is who ------------------------------------------------------------------------------
+    # -- nodes and roles -------------------------------------------------------------------------
 
     @property
     def servers(self) -> list[NodeHandle]:
@@ -266,7 +266,7 @@ class SentinelLab(FailoverLab[Writer]):
         self._world.keep(client)
         return client
 
-    # -- what can be seen ------------------------------------------------------------------------
+    # -- inspection ------------------------------------------------------------------------------
 
     def told(self) -> list[Event]:
         """Return the events from the Sentinels' logs, such as `+sdown` and `+switch-master`."""
@@ -312,7 +312,7 @@ class SentinelLab(FailoverLab[Writer]):
         with self.looking("ask"):
             return SentinelSnapshot(self.now, (), (), self._opinions())
 
-    # -- inside ----------------------------------------------------------------------------------
+    # -- internals -------------------------------------------------------------------------------
 
     def _new_writer(self, name: str, **options: Any) -> Writer:
         return Writer(self, name, **options)

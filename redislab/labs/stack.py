@@ -193,7 +193,7 @@ class StackLab(ProxyLab):
                 self.run_silently(_READY_STEP)
             self.wait_until(lambda now: now.settled, timeout=_READY_SECONDS, every=_READY_STEP)
 
-    # -- who is who ------------------------------------------------------------------------------
+    # -- nodes and roles -------------------------------------------------------------------------
 
     @property
     def shards(self) -> list[str]:
@@ -265,7 +265,7 @@ class StackLab(ProxyLab):
         """Return the current configuration of a proxy."""
         return self._pools[str(proxy)]
 
-    # -- what can be done to nodes ---------------------------------------------------------------
+    # -- fault injection -------------------------------------------------------------------------
 
     def power_off(self, node: Named | None = None, *, kept: float | None = None) -> None:
         """Cut the power of a node's host, including its keepalived; see `Lab.power_off`."""
@@ -281,7 +281,7 @@ class StackLab(ProxyLab):
         if name in self._pools:
             self._keeper.boot(name)
 
-    # -- what can be seen ------------------------------------------------------------------------
+    # -- inspection ------------------------------------------------------------------------------
 
     def snapshot(self) -> StackSnapshot:
         """Return the current state of all nodes. `up` is false for an unresponsive one."""
@@ -331,7 +331,7 @@ class StackLab(ProxyLab):
             found[target] = None
         return list(found)
 
-    # -- inside ----------------------------------------------------------------------------------
+    # -- internals -------------------------------------------------------------------------------
 
     @property
     def _front(self) -> str:

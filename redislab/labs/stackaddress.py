@@ -140,7 +140,7 @@ class Keeper:
             if name != source:
                 self.world.send(source, name, data, partial(self._hear, name, source))
 
-    # -- inside ----------------------------------------------------------------------------------
+    # -- internals -------------------------------------------------------------------------------
 
     async def _start(self) -> None:
         for name, router in self._routers.items():

@@ -135,7 +135,7 @@ def shard_group(
         name: The name of the shard.
         time: The lab time, in seconds.
         nodes: The snapshots of its servers.
-        statuses: Each Sentinel's view of its master.
+        opinions: Each Sentinel's view of its master.
         targets: The server that each proxy routes its keys to.
     """
     by_address = {(each.host, each.port): each for each in nodes}

@@ -126,8 +126,8 @@ def take_over(
     Args:
         lab: A healthy lab in any world.
         hangs: Pause the master instead of killing it.
-        fail_leader: Called with the name of the first leader as soon as it is elected. It must
-            disable that leader, because the function then waits for another one.
+        harm: Called with the name of the first leader as soon as it is elected. It must disable
+            that leader, because the function then waits for another one.
 
     Raises:
         TimeoutError: No failover completed within three times the sum of `failover-timeout` and
@@ -378,7 +378,7 @@ def move_replicas(
     return Moving(parallel_syncs, round(done[0], 3), tuple(times), tuple(away))
 
 
-# -- inside ----------------------------------------------------------------------------------------
+# -- internals -------------------------------------------------------------------------------------
 
 
 def _lab(seed: int, faults: Faults, **setup: Any) -> SentinelLab:
@@ -438,6 +438,6 @@ def _wait(
     """Run the lab until `find` returns a nonempty result; raise TimeoutError at the deadline."""
     while not (found := find()):
         if lab.now >= ends:
-            raise TimeoutError(f"no failover has completed by {lab.now:.1f} s: {lab.snapshot()}")
+            raise TimeoutError(f"nobody has taken over by {lab.now:.1f} s: {lab.snapshot()}")
         lab.run_for(every)
     return found

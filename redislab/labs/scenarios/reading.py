@@ -73,10 +73,10 @@ def read_actions(
     """Validate the actions from a JSON document, and return them in time order.
 
     Args:
-        data: The value of "actions".
+        told: The value of "actions".
         nodes: The names of the initial nodes.
         clients: The client hosts that exist from the start.
-        supported: The names of the supported actions.
+        can: The names of the supported actions.
 
     Raises:
         ValueError: An action is invalid or refers to an unknown host. The message says why.
@@ -180,8 +180,7 @@ def _read(told: object, can: Collection[str]) -> Action:
     action: Action = made(Action, told)
     do = action.do
     require(
-        isinstance(do, str) and do in can,
-        f"unknown action {_short(do)}; there are {', '.join(can)}",
+        isinstance(do, str) and do in can, f"nobody can {_short(do)}; there are {', '.join(can)}"
     )
     for name in ("at", "jitter", "every"):
         duration(getattr(action, name), f"{name} of {do}")

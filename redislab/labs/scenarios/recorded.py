@@ -85,8 +85,8 @@ class RecordedLab(NetworkLab):
 
         Args:
             node: The node.
-            unsynced_fraction: The fraction of unsynced data that still reaches the disk, from 0 to
-                1. None picks it at random.
+            kept: The fraction of unsynced data that still reaches the disk, from 0 to 1. None picks
+                it at random.
 
         Raises:
             WorldError: The world is not "sim". Use `kill` instead.
@@ -220,7 +220,7 @@ class RecordedLab(NetworkLab):
         """Return the world; raise WorldError unless its clocks can be set."""
         world = self._world
         if world.name != "sim":
-            raise WorldError(f"the world {world.name!r} cannot set a clock: use world='sim'")
+            raise WorldError(f"the world {world.name!r} cannot set a clock: say world='sim'")
         return world
 
     def view(self, name: str = "") -> Any:
@@ -318,7 +318,7 @@ class RecordedLab(NetworkLab):
         finally:
             self._sections = ()
 
-    # -- for labs and their clients --------------------------------------------------------------
+    # -- recording hooks -------------------------------------------------------------------------
 
     @contextmanager
     def _making(self) -> Iterator[None]:

@@ -209,7 +209,7 @@ class Scenario:
             run_until(max(ends, lab.now))
         lab.horizon = math.inf
 
-    # -- as text ---------------------------------------------------------------------------------
+    # -- code and JSON ---------------------------------------------------------------------------
 
     def code(self) -> str:
         """Return a Python program that repeats the actions at the same times, without polls."""

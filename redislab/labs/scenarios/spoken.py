@@ -85,8 +85,8 @@ class Voice:
         """Send bytes on a connection. Empty data opens the connection, and None closes it.
 
         Args:
-            connection_id: The number of the connection.
-            data: The bytes; see `TrafficCallback`.
+            line: The number of the connection.
+            said: The bytes; see `TrafficCallback`.
             connect: Opens a connection and returns its socket.
 
         Raises:
