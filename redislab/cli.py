@@ -19,21 +19,21 @@ from redislab.wire.plaintext import named, odd_quotes
 
 # For each subcommand: the module with its `main(argv)`, and a one-line description.
 COMMANDS = {
-    "server": ("redislab.cluster.main", "one Redis node on a port, as redis-server"),
-    "sentinel": ("redislab.sentinel.main", "watch masters and replace them, as redis-sentinel"),
-    "proxy": ("redislab.ring.proxy.main", "share keys among servers, as nutcracker (twemproxy)"),
-    "chaos": ("redislab.chaos.command", "harm a lab at random, and check it at every step"),
-    "benchmark": ("redislab.benchmark", "measure a server, as redis-benchmark"),
-    "sheets": ("redislab.sheets.command", "exercise sheets for a class: make them, grade them"),
+    "server": ("redislab.cluster.main", "run a Redis server, like redis-server"),
+    "sentinel": ("redislab.sentinel.main", "monitor and fail over, like redis-sentinel"),
+    "proxy": ("redislab.ring.proxy.main", "shard keys, like nutcracker (twemproxy)"),
+    "chaos": ("redislab.chaos.command", "inject random faults and check invariants"),
+    "benchmark": ("redislab.benchmark", "benchmark a server, like redis-benchmark"),
+    "sheets": ("redislab.sheets.command", "generate and grade exercise sheets"),
 }
 _EXAMPLES = """
 Try it:
   redislab server --port 6380          start a node, then in another terminal:
   redis-cli -p 6380 set greeting hello
   redislab benchmark -p 6380 -t set,get -n 100000 -q
-  redislab sentinel sentinel.conf      watch masters: --help shows what such a file may say
+  redislab sentinel sentinel.conf      monitor masters; --help lists the directives
 
-`redislab <command> --help` tells what a command takes.
+`redislab <command> --help` shows the options of a command.
 """
 
 

@@ -152,10 +152,10 @@ def check_files(files: object) -> None:
     """
     kinds = bytes | bytearray | memoryview
     if not isinstance(files, Mapping) or not all(isinstance(v, kinds) for v in files.values()):
-        raise TypeError(f"files are bytes by path, {{'dump.rdb': b'...'}}, not {files!r:.60}")
+        raise TypeError(f"files must map paths to bytes, {{'dump.rdb': b'...'}}, not {files!r:.60}")
     for path in files:
         if PurePosixPath(path).is_absolute() or ".." in PurePosixPath(path).parts:
-            raise ValueError(f"a path begins in the node's dir and stays there: not {path!r}")
+            raise ValueError(f"a path must stay inside the node's dir, not {path!r}")
 
 
 def directives_of(config: Mapping[str, Any] | None) -> dict[str, str]:
@@ -167,6 +167,6 @@ def directives_of(config: Mapping[str, Any] | None) -> dict[str, str]:
     """
     told: Any = {} if config is None else config
     if not isinstance(told, Mapping):
-        raise TypeError(f"config has directives by name, {{'maxmemory': '10mb'}}, not {told!r}")
+        raise TypeError(f"config must be a mapping, {{'maxmemory': '10mb'}}, not {told!r}")
     check_config(told)
     return {str(name): str(value) for name, value in told.items()}

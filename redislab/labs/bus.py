@@ -312,7 +312,7 @@ class BusLab(Lab):
     # -- internals -----------------------------------------------------------------------------
 
     def _begin(self, nodes: int, *, metered: bool) -> None:
-        assert isinstance(self._world, RedisWorld), "that is the world that was asked for"
+        assert isinstance(self._world, RedisWorld), "BusLab always uses the redis world"
         random = Random(f"bus/{self.seed}")
         ids = [f"{random.getrandbits(160):040x}" for _ in range(nodes)]
         ports = [free_port(with_bus=True) for _ in range(nodes)]

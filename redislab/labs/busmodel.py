@@ -179,7 +179,7 @@ def make_bus(nodes: int, timeout: float, *, seed: int = 0, trusts: bool = True) 
         ValueError: There are fewer than two nodes.
     """
     if nodes < 2:
-        raise ValueError(f"a bus of {nodes} nodes: it takes two to talk")
+        raise ValueError(f"a bus needs at least two nodes, not {nodes}")
     bus = Bus(timeout, trusts, Random(f"bus/{nodes}/{timeout}/{seed}"), masters=nodes)
     # Start late enough that all earlier pongs have positive times.
     bus.looks = ceil(timeout) * LOOKS_A_SECOND

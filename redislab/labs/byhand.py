@@ -84,7 +84,7 @@ class Run:
         for step in self.steps:
             if step.what == what:
                 return step.time - self.began
-        raise LookupError(f"nobody did {what!r} in this run")
+        raise LookupError(f"this run has no step {what!r}")
 
 
 class FixedWriter(NumberedWriter):

@@ -550,7 +550,7 @@ class ClusterLab(FailoverLab[ClusterWriter]):
             seen = {each: (sight.slots, sight.master) for each, sight in sights.items()}
             return seen.items() >= roles.items() and self._is_ok(name) is True
 
-        self._until_each(agrees, "does not see what the others say of themselves")
+        self._until_each(agrees, "did not agree with the other nodes on their roles")
         self.wait_until(lambda now: now.settled, _READY_SECONDS)
 
     def _sights(self, name: str) -> dict[str, Sight]:

@@ -127,7 +127,7 @@ def check_agreed(now: ClusterSnapshot, plan: list[tuple[int, str]], target: str)
     sources = dict(plan)
     for slot, _, to in now.moving():
         if slot in sources and to not in {target, sources[slot]}:
-            raise refusal(ValueError(f"slot {slot} is on its way to {to}: finish that move first"))
+            raise refusal(ValueError(f"slot {slot} is migrating to {to}: finish that move first"))
     masters = now.claims()
     for source in dict.fromkeys(sources.values()):
         some = sum(1 << slot for slot, owner in plan if owner == source)

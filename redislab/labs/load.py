@@ -188,7 +188,7 @@ class Load:
         begin = self.requests[0].sent if since is None else since
         groups: dict[int, list[Request]] = {}
         for request in ended:
-            assert request.ended is not None, "those that wait are left out"
+            assert request.ended is not None, "pending requests were filtered out"
             groups.setdefault(int((request.ended - begin) // every), []).append(request)
         return [
             _interval(begin + place * every, every, groups.get(place, []))
@@ -312,7 +312,7 @@ def listed(keys: Iterable[str] | int | None) -> list[str] | None:
         if not isinstance(key, str):
             raise TypeError(f"a key is text, not {key!r}")
     if not found:
-        raise ValueError("there is 1 key or more to ask for, or None for new ones")
+        raise ValueError("keys needs at least 1 key, or None for a new key per request")
     return sorted(found) if isinstance(keys, set | frozenset) else found
 
 

@@ -112,8 +112,8 @@ class OutsideWriter:
             RuntimeError: The program exited with an error. The message is its stderr.
         """
         process = self._process
-        assert process.stdin is not None, "they are pipes"
-        assert process.stderr is not None, "they are pipes"
+        assert process.stdin is not None, "stdin is a pipe"
+        assert process.stderr is not None, "stderr is a pipe"
         if process.stdin.closed:
             return
         with contextlib.suppress(BrokenPipeError):
@@ -148,14 +148,16 @@ class OutsideWriter:
             TypeError: The lab is a cluster, whose clients do not report which node replied.
         """
         if isinstance(self._lab, ClusterLab):
-            raise TypeError("nobody knows which node of the cluster had a write: use missing()")
+            raise TypeError(
+                "the client does not report which cluster node had a write: use missing()"
+            )
         missing = self.missing()
         reigns = self._lab.reigns()
         return [explain(write, reigns) for write in missing]
 
     def _listen(self) -> None:
         """Read the program's output until it exits."""
-        assert self._process.stdout is not None, "it is a pipe"
+        assert self._process.stdout is not None, "stdout is a pipe"
         with self._process.stdout as lines:
             for line in lines:
                 # A killed process may leave an incomplete last line.

@@ -153,7 +153,7 @@ class ProxyLab(RecordedLab):
         proxy, at = None if proxy is None else str(proxy), host_name(at)
         asked = listed(keys)
         keys = keys if isinstance(keys, int) else asked
-        given = {name: value for name, value in locals().items() if name != "asked"} | options
+        given = {name: value for name, value in locals().items() if name != "key_names"} | options
         with self.done("load", **unusual(ProxyLab.load, given)):
             load = Load(
                 self,

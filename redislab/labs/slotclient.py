@@ -96,7 +96,7 @@ class SlotClient:
                 await self.refresh()
                 where = self._owner(slot)
                 if where is None:
-                    raise refusal(ClusterDownError(f"nobody is known to serve slot {slot}"))
+                    raise refusal(ClusterDownError(f"no node is known to serve slot {slot}"))
             try:
                 return await self._ask(where, words, asking=asking), where
             except MovedError as told:  # must come first: it subclasses AskError
@@ -114,7 +114,7 @@ class SlotClient:
             except (redis.ConnectionError, redis.TimeoutError):
                 await self._forget(where)
                 raise
-        error = redis.RedisError(f"sent on {REDIRECTIONS_MAX} times without an answer")
+        error = redis.RedisError(f"too many MOVED/ASK redirects ({REDIRECTIONS_MAX})")
         raise refusal(error, "The nodes keep redirecting the client. Let the cluster settle first.")
 
     async def refresh(self) -> None:
@@ -190,5 +190,5 @@ def _text(value: bytes | str | None) -> str:
 
 
 def _rows(told: Any) -> list[list[Any]]:
-    assert isinstance(told, list), "CLUSTER SLOTS answers a list"
+    assert isinstance(told, list), "CLUSTER SLOTS returns a list"
     return told

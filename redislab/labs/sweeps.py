@@ -438,6 +438,6 @@ def _wait(
     """Run the lab until `find` returns a nonempty result; raise TimeoutError at the deadline."""
     while not (found := find()):
         if lab.now >= ends:
-            raise TimeoutError(f"nobody has taken over by {lab.now:.1f} s: {lab.snapshot()}")
+            raise TimeoutError(f"no failover has completed by {lab.now:.1f} s: {lab.snapshot()}")
         lab.run_for(every)
     return found

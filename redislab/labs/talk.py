@@ -86,7 +86,7 @@ class Talk:
             await self._request([b"AUTH", self.password.encode()])
 
     async def _request(self, words: Sequence[bytes]) -> Reply:
-        assert self._streams is not None, "connected before"
+        assert self._streams is not None, "the connection is open"
         reader, writer = self._streams
         writer.write(bulks(words))
         while True:

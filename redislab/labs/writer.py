@@ -163,7 +163,7 @@ def explain(write: Write, reigns: Sequence[Reign]) -> Lost:
     was replaced. If the successor was already a master at the time of the write, the cause is a
     split brain. Otherwise the write had not been replicated to it before its promotion.
     """
-    assert write.ended is not None, "it was acknowledged"
+    assert write.ended is not None, "an acknowledged write has an end time"
     lost = Lost(write.key, write.ended, write.node, "unexplained")
     mine = [at for at, each in enumerate(reigns) if each.node == write.node]
     mine = [at for at in mine if reigns[at].since <= write.ended]

@@ -36,7 +36,7 @@ RingLab().reload(hash="MD5")  # Argument "hash" to "reload"
 RingLab().load("sets")  # expected "Literal['set', 'get', 'cache']"
 SentinelLab().kill(1)  # Argument 1 to "kill"
 SingleLab("live", own_process=True, config={"save": ""}, port=None, seed=7)
-SentinelLab(real_servers=[0], sentinel_config={"sentinel": ("a", "b")}, patience_seconds=60)
+SentinelLab(real_servers=[0], sentinel_config={"sentinel": ("a", "b")}, max_wait_s=60)
 """
 
 
@@ -76,7 +76,7 @@ def test_all_arguments_of_a_lab_are_spelled_out(lab: type[Any]) -> None:
 
 
 @pytest.mark.parametrize(
-    ("make", "said"),
+    ("make", "message"),
     [
         (lambda: SentinelLab(replica=2), "no argument 'replica'; did you mean 'replicas'?"),
         (lambda: SentinelLab(down_after=9), "did you mean 'down_after_ms'?"),
@@ -127,7 +127,7 @@ def test_a_wrong_word_is_answered_with_the_right_one() -> None:
             "a function of a snapshot": lambda: lab.wait_until(True, 5),  # type: ignore[arg-type]
             "rate is a number": lambda: lab.drift("redis-1", "fast"),  # type: ignore[arg-type]
             "seconds is a number": lambda: lab.jump("redis-1", "1"),  # type: ignore[arg-type]
-            "files are bytes by path": lambda: lab.put_files({"a": "b"}, "redis-1"),  # type: ignore[dict-item]
+            "files must map paths": lambda: lab.put_files({"a": "b"}, "redis-1"),  # type: ignore[dict-item]
         }
         for said, call in slips.items():
             with pytest.raises(

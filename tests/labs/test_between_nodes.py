@@ -297,4 +297,4 @@ class ClusterPair(Pair):
 
 
 def expect_soon(condition):
-    until(condition, "it did not come to hold")
+    until(condition, "the condition did not become true")

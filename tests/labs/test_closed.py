@@ -58,7 +58,7 @@ DOES = {
     "sentinel_client": lambda lab, *_: lab.sentinel_client(),
     "writer": lambda lab, *_: lab.writer(),
     "load": lambda lab, *_: lab.load(),
-    "ask": lambda lab, *_: lab.ask(),
+    "topology": lambda lab, *_: lab.ask(),
     "stats": lambda lab, *_: lab.stats(),
     "add_shard": lambda lab, *_: lab.add_shard(),
     "remove_shard": lambda lab, node, _: lab.remove_shard(node),

@@ -257,7 +257,7 @@ def test_a_master_is_filled_and_emptied_by_its_weight():
 
 
 @pytest.mark.parametrize(
-    ("weights", "why"),
+    ("weights", "message"),
     [
         ({"a": -1}, "the weight of a is a number, 0 or more, not -1"),
         ({"a": "2"}, "the weight of a is a number"),
@@ -283,7 +283,7 @@ def test_two_masters_are_told_what_would_do():
 def test_no_slot_is_moved_whose_keys_may_be_elsewhere():
     with ClusterLab(node_timeout_ms=1000) as lab:
         lab.tell("redis-3", "SETSLOT", 1, "IMPORTING", lab.id_of("redis-1"))
-        with pytest.raises(ValueError, match="slot 1 is on its way to redis-3"):
+        with pytest.raises(ValueError, match="slot 1 is migrating to redis-3"):
             lab.reshard("redis-2", [1])
         lab.partition(["redis-1"])
         lab.wait_until(lambda now: now.owner(0) == "redis-4", 30, every=1)

@@ -29,7 +29,7 @@ def test_two_nodes_ping_each_other_once_a_second_where_the_timeout_is_long():
 
 
 def test_a_bus_of_one_node_is_refused():
-    with pytest.raises(ValueError, match="it takes two to talk"):
+    with pytest.raises(ValueError, match="at least two nodes"):
         gossip.traffic(1)
 
 

@@ -83,7 +83,16 @@ def test_a_lab_cannot_grow_beyond_its_limit(monkeypatch):
 
 
 SPANS = {"seconds", "timeout", "moment", "every", "step", "jitter", "wait_s", "silence_s"}
-NOT_SPANS = {"rate", "kept", "zipf", "threshold", "bytes_per_second", "at", "since", "until"}
+NOT_SPANS = {
+    "rate",
+    "unsynced_fraction",
+    "zipf",
+    "threshold",
+    "bytes_per_second",
+    "at",
+    "since",
+    "until",
+}
 # The lab does not run through these durations, so any finite value returns at once.
 UNLIMITED = {
     *("after.seconds", "delay.seconds", "delay.jitter", "jump.seconds", "run.timeout"),
@@ -113,7 +122,7 @@ def test_every_method_that_takes_seconds_checks_them(make, record_property):
     with make() as lab:
         for name, function in inspect.getmembers(make, inspect.isfunction):
             spans = set() if name[0] == "_" else set(numeric_parameters(function, "float"))
-            assert spans <= SPANS | NOT_SPANS, f"is this a span of {name}?"
+            assert spans <= SPANS | NOT_SPANS, f"is this a duration of {name}?"
             for span in sorted(spans & SPANS):
                 refused = [math.nan, math.inf, 1e9]
                 if f"{name}.{span}" in UNLIMITED:

@@ -137,7 +137,7 @@ def test_an_interrupt_of_a_simulation_ends_no_event_half_way():
             assert events["begun"] == events["ended"] > 0
             ended = events["ended"]
             lab.run_for(1.0)
-            assert events["ended"] == ended, "it goes on after the interrupt"
+            assert events["ended"] == ended, "the coroutine kept running after the interrupt"
 
 
 def test_an_interrupt_comes_after_the_loop_that_ran_before_is_back(monkeypatch):
@@ -267,7 +267,7 @@ def test_a_killed_parent_takes_its_servers_and_its_directory_along(world, make):
         port, pid, directory = parent.stdout.readline().decode().split()
         assert listens(int(port))
         parent.kill()
-    until(lambda: not listens(int(port)), "somebody still listens")
+    until(lambda: not listens(int(port)), "the port is still open")
     until(lambda: not Path(directory).exists(), "the directory is still there")
     until(lambda: pid == "0" or not runs(pid), "the process still runs")
 
@@ -355,7 +355,7 @@ def test_a_node_that_comes_up_as_its_lab_is_closed_goes_with_it(world):
 def test_a_lab_that_does_not_come_about_leaves_nothing():
     with ctrl_c_after(0.7), pytest.raises(KeyboardInterrupt) as interrupt:
         SentinelLab(world="live", down_after_ms=1000)
-    assert interrupt.traceback, "which holds the lab, as a notebook's last error does"
+    assert interrupt.traceback, "the traceback keeps the lab alive, as in a notebook"
     assert not threads()
 
 

@@ -285,7 +285,7 @@ class TestInSim:
                 lab.client().set("k" * 600, "too long a key for so small a buffer")
 
     @pytest.mark.parametrize(
-        ("options", "said"),
+        ("options", "message"),
         [
             ({"shards": 0}, "shards is a whole number from 1 to 50, not 0"),
             ({"proxies": 0}, "proxies is a whole number from 1 to 50, not 0"),
@@ -327,7 +327,7 @@ class TestInSim:
             with pytest.raises(ValueError, match="auto_eject of RingLab cannot be 'no'"):
                 lab.reload(auto_eject="no")
             for none in (0, []):
-                with pytest.raises(ValueError, match="there is 1 key or more"):
+                with pytest.raises(ValueError, match="at least 1 key"):
                     lab.load(keys=none)
             with pytest.raises(ValueError, match="above zero, not 0"):
                 lab.load().over_time(0)

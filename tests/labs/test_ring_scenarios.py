@@ -147,7 +147,7 @@ def test_what_somebody_has_written_is_done_in_every_world(where):
         (written(setup={"weights": [1, "2", 3]}), "weights of RingLab cannot be"),
         (written(setup={"hash": None}), "hash of RingLab cannot be None"),
         (written(setup={"named": 1}), "named of RingLab cannot be 1"),
-        (written({"at": 1, "do": "failover", "a": "redis-1"}), "nobody can 'failover'; there are"),
+        (written({"at": 1, "do": "failover", "a": "redis-1"}), "unknown action 'failover'; there"),
         (written({"at": 1, "do": "kill", "a": "redis-4"}), "there are only redis-1, redis-2, re"),
         (written({"at": 1, "do": "remove_shard"}), "remove_shard of ''"),
         (written({"at": 1, "do": "remove_shard", "a": "proxy-1"}), "no shard 'proxy-1'"),

@@ -150,7 +150,7 @@ def scenario_with(*actions, **more):
         ('{"version": 1, "setup": {"faults": {"rain": 1}}}', "faults: "),
         ('{"version": 1, "setup": {"config": 3}}', "config of SentinelLab cannot be 3"),
         ('{"version": 1, "actions": {}}', "actions are a list"),
-        (scenario_with({"at": 1, "do": "sing"}), "nobody can 'sing'"),
+        (scenario_with({"at": 1, "do": "sing"}), "unknown action 'sing'"),
         (scenario_with({"at": -1, "do": "look"}), "at of look is a number, 0 or more, not -1"),
         (scenario_with({"at": 1, "do": "look", "times": 10**9}), "times of look"),
         (scenario_with({"at": 1, "do": "kill", "a": "redis-4"}), "kill of 'redis-4': there are"),
@@ -177,12 +177,12 @@ def test_what_has_no_words_in_json_is_named():
         assert lab.scenario().setup == {"make_node": None, **QUICK}
     with SentinelLab(faults=Faults(), **QUICK) as lab:
         lab._arguments["make_node"] = print
-        with pytest.raises(ValueError, match="no words for make_node"):
+        with pytest.raises(ValueError, match="cannot serialize make_node"):
             lab.scenario()
     with SentinelLab(**QUICK) as lab:
         view = lab.view()
         lab.writer(socket_timeout=0.5, encoder_class=Encoder)
-        with pytest.raises(ValueError, match="no words for encoder_class"):
+        with pytest.raises(ValueError, match="cannot serialize encoder_class"):
             lab.scenario()
         view.watch.run_for(1)
         assert len(view.recording.frames) > 2
@@ -242,7 +242,7 @@ def test_what_was_refused_is_known_whatever_was_written_down_meanwhile():
 
 
 @pytest.mark.parametrize(
-    ("arguments", "said"),
+    ("arguments", "message"),
     [
         ({"replicas": 51}, "replicas is a whole number from 0 to 50, not 51"),
         ({"sentinels": 0}, "sentinels is a whole number from 1 to 50, not 0"),

@@ -195,9 +195,9 @@ def test_a_writer_says_who_it_is_and_how_it_fares():
                 lab.writer(rate=rate)
         writer = lab.writer(rate=10)
         lab.run_for(1.05)
-        assert repr(writer) == "<Writer write-1, 10 writes a second: 11 of 11 acknowledged>"
+        assert repr(writer) == "<SentinelWriter write-1, 10 writes a second: 11 of 11 acknowledged>"
         writer.stop()
-        assert repr(writer) == "<Writer write-1, stopped: 11 of 11 acknowledged>"
+        assert repr(writer) == "<SentinelWriter write-1, stopped: 11 of 11 acknowledged>"
 
 
 def test_a_master_that_asks_for_replicas_closes_the_split_brain_after_the_lag():

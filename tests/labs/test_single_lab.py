@@ -215,14 +215,12 @@ def test_what_cannot_be_is_refused_in_words(lab):
         r"run takes a coroutine, `lab.run\(work\(\)\)`": lambda: lab.run(lab.client),
         "a command is text, such as 'SET a 1'": lambda: lab.cli(["SET", "a", "1"]),
         r"retry is redis-py's, such as Retry\(.*\), not 3": lambda: lab.client(retry=3),
-        "begins in the node's dir and stays there: not '../x'": lambda: lab.put_files(
-            {"../x": b""}
-        ),
-        "begins in the node's dir and stays there: not '/x'": lambda: lab.put_files({"/x": b""}),
+        "must stay inside the node's dir, not '../x'": lambda: lab.put_files({"../x": b""}),
+        "must stay inside the node's dir, not '/x'": lambda: lab.put_files({"/x": b""}),
         "SingleLab takes no argument 'replicas'; it takes world, ": lambda: SingleLab(
             lab.world, replicas=2
         ),
-        "config has directives by name": lambda: SingleLab(lab.world, config="maxmemory 10mb"),
+        "config must be a mapping": lambda: SingleLab(lab.world, config="maxmemory 10mb"),
     }
     for said, call in refusals.items():
         with pytest.raises((TypeError, ValueError), match=said):

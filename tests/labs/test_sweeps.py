@@ -47,7 +47,7 @@ def test_nobody_to_promote_is_said_so_and_not_waited_for_forever():
     quick = {"down_after_ms": 1000, "failover_timeout_ms": 3000}
     with (
         SentinelLab(replicas=0, sentinels=1, quorum=1, **quick) as lab,
-        pytest.raises(TimeoutError, match="nobody has taken over"),
+        pytest.raises(TimeoutError, match="no failover has completed"),
     ):
         take_over(lab)
 

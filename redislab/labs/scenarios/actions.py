@@ -281,7 +281,7 @@ def builtin(number: object) -> int | float:
         return int(number)
     if isinstance(number, Real):
         return float(number)
-    raise TypeError(f"a scenario has no words for {number!r}")
+    raise TypeError(f"a scenario cannot serialize {number!r}")
 
 
 def actions_json(head: Mapping[str, Any], actions: Iterable[Action]) -> str:

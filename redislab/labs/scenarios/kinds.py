@@ -265,7 +265,7 @@ def plain(name: str, value: Any) -> Any:
         told = {each.name: getattr(value, each.name) for each in fields(value)}
         usual = {each.name: each.default for each in fields(value)}
         return {key: each for key, each in told.items() if each != usual[key]}
-    raise ValueError(f"a scenario has no words for {name}={type(value).__name__}")
+    raise ValueError(f"a scenario cannot serialize {name}={type(value).__name__}")
 
 
 def unfold(name: str, value: Any) -> Any:

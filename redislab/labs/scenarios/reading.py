@@ -180,7 +180,8 @@ def _read(told: object, can: Collection[str]) -> Action:
     action: Action = made(Action, told)
     do = action.do
     require(
-        isinstance(do, str) and do in can, f"nobody can {_short(do)}; there are {', '.join(can)}"
+        isinstance(do, str) and do in can,
+        f"unknown action {_short(do)}; there are {', '.join(can)}",
     )
     for name in ("at", "jitter", "every"):
         duration(getattr(action, name), f"{name} of {do}")

@@ -220,7 +220,7 @@ class RecordedLab(NetworkLab):
         """Return the world; raise WorldError unless its clocks can be set."""
         world = self._world
         if world.name != "sim":
-            raise WorldError(f"the world {world.name!r} cannot set a clock: say world='sim'")
+            raise WorldError(f"the world {world.name!r} cannot set a clock: use world='sim'")
         return world
 
     def view(self, name: str = "") -> Any:
