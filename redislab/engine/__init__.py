@@ -1,20 +1,20 @@
 """The keyspace and the data commands.
 
-In reading order: `keyspace.py` holds databases, keys and expiry, `values.py` the types. `table.py`
-shows how a command registers and what it sees of its caller. Then there is a file for each family
-of commands, from `strings.py` to `streams.py`; `load_commands` imports them all.
+In reading order: `keyspace.py` holds databases, keys and expiry, and `values.py` the value types.
+`table.py` shows how a command is registered and what it sees of its caller. Then there is a file
+for each family of commands, from `strings.py` to `streams.py`; `load_commands` imports them all.
 
-`fake.py` is the adapter to fakeredis, whose streams are used here. The other families are our own.
-fakeredis answers many wrong calls in other words than Redis, and it keeps sets in an order that
-depends on the process.
+`fake.py` is the adapter to fakeredis, which supplies only the stream storage. The other families
+are our own, because fakeredis's error messages often differ from Redis's and its set order depends
+on the process.
 
-`sizes.py` and `footprint.py` say what Redis would allocate for a value, `ledger.py` keeps the
-running count of that, and `uses.py` when and how often each key was used.
+`sizes.py` and `footprint.py` compute what Redis would allocate for a value, `ledger.py` keeps the
+running total, and `access.py` tracks when and how often each key was used (LRU and LFU).
 
-`snapshot.py` does what a fork does for Redis: it keeps the data of one moment while commands go on
-changing them. It copies the dictionary of values at once, and a changeable value only when a
-command is about to change it. So it works in a notebook's process and in a browser, which cannot
-fork. `rdbsave.py`, `rdbload.py` and `dump.py` turn data into the format of `wire/rdb` and back.
+`snapshot.py` replaces Redis's fork: it preserves the data of one moment while commands keep
+changing it. It copies the dictionary of values at once, and a mutable value only when a command is
+about to change it. That works in a notebook's process and in a browser, which cannot fork.
+`rdbsave.py`, `rdbload.py` and `dump.py` convert data to and from the format of `wire/rdb`.
 """
 
 from __future__ import annotations

@@ -30,7 +30,7 @@ def parse_int(text: bytes | bytearray, message: str = NOT_INTEGER) -> int:
 
 
 def parse_ranged(text: bytes, least: int, most: int, message: str) -> int:
-    """An integer within bounds; `message` for one outside them and for no integer at all."""
+    """Parse an integer within bounds; raise `message` if it is out of range or not an integer."""
     number = parse_int(text, message)
     if not least <= number <= most:
         raise CommandError(message)
@@ -38,11 +38,11 @@ def parse_ranged(text: bytes, least: int, most: int, message: str) -> int:
 
 
 def parse_float(text: bytes | bytearray, message: str = NOT_FLOAT) -> float:
-    """A floating point number as C's `strtod` takes it, infinities included, NaN refused.
+    """Parse a float like C's `strtod`, accepting infinities but not NaN.
 
     Raises:
-        CommandError: with `message`, for an empty text, spaces, a NaN, or a number that a double
-            cannot hold: one too large, or so small that nothing is left of it.
+        CommandError: With `message`, for empty text, spaces, NaN, or a number that overflows a
+            double or underflows to zero.
     """
     number = strtod(text)
     if number is None or isnan(number):
@@ -53,9 +53,9 @@ def parse_float(text: bytes | bytearray, message: str = NOT_FLOAT) -> float:
 
 
 def strtod(text: bytes | bytearray) -> float | None:
-    """What C's `strtod` makes of a text without spaces; None unless it takes all of it.
+    """Parse a text without spaces like C's `strtod`; return None unless all of it is consumed.
 
-    Too large a number comes out as an infinity, too small a one as zero. NaN is a number here.
+    Overflow gives an infinity and underflow gives zero. NaN is accepted.
     """
     if not text or text[:1].isspace() or text[-1:].isspace() or b"_" in text:
         return None

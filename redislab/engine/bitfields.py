@@ -26,7 +26,7 @@ _READ_ONLY = "ERR BITFIELD_RO only supports the GET subcommand"
 
 @dataclass(frozen=True, slots=True)
 class Field:
-    """An integer's place: its width in bits, whether it has a sign, and its first bit."""
+    """A bit field: its signedness, its width in bits, and the offset of its first bit."""
 
     signed: bool
     width: int
@@ -89,8 +89,8 @@ class Operation:
     overflow: bytes
 
     def result(self, before: int) -> int | None:
-        """The number to write, or None where an overflow is to fail."""
-        # SET takes a negative number for an unsigned field as the large one with the same bits.
+        """Return the number to write, or None on an overflow with OVERFLOW FAIL."""
+        # For an unsigned field, SET reinterprets a negative number as unsigned 64 bits.
         wanted = self.operand if self.name == b"set" else before + self.operand
         if self.name == b"set" and not self.field.signed:
             wanted %= 1 << 64
@@ -99,8 +99,8 @@ class Operation:
         if self.overflow == b"fail":
             return None
         if self.overflow == b"sat":
-            # How far SET's number is from the most there is does not fit into 64 bits for the least
-            # of all numbers: Redis takes them for too large.
+            # For very negative SET values, the distance to the maximum overflows 64 bits, so Redis
+            # treats them as too large.
             wraps = self.name == b"set" and self.field.most - wanted > INT64_MAX
             is_large = wanted > self.field.most or wraps
             return self.field.most if is_large else self.field.least

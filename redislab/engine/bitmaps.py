@@ -1,8 +1,8 @@
-"""Bitmaps: SETBIT, BITCOUNT, BITOP and their kin on strings (`src/bitops.c` of Redis 7.0).
+"""Bitmap commands on strings: SETBIT, BITCOUNT, BITOP and others (`src/bitops.c`, Redis 7.0).
 
 Bit 0 is the most significant bit of the first byte. Whole strings are counted, combined and
-searched as long integers and with the searches of `bytes`, never a byte at a time. BITFIELD stands
-in `bitfields.py`.
+searched as big integers and with `bytes` methods, never one byte at a time. BITFIELD is in
+`bitfields.py`.
 """
 
 from __future__ import annotations
@@ -26,7 +26,7 @@ _OPERATIONS: dict[bytes, Callable[[int, int], int]] = {b"and": and_, b"or": or_,
 
 @command("setbit")
 def setbit(c: Caller, args: list[bytes]) -> Reply:
-    """SETBIT key offset bit: the bit before."""
+    """SETBIT key offset bit: the previous bit."""
     offset = parse_offset(c, args[2])
     bit = parse_int(args[3], _BAD_BIT)
     if bit not in {0, 1}:
@@ -74,7 +74,7 @@ def bitcount(c: Caller, args: list[bytes]) -> Reply:
 
 @command("bitpos")
 def bitpos(c: Caller, args: list[bytes]) -> Reply:
-    """BITPOS key bit [start [end [BYTE|BIT]]]: where the first such bit stands, or -1."""
+    """BITPOS key bit [start [end [BYTE|BIT]]]: the position of the first such bit, or -1."""
     bit = parse_int(args[2])
     if bit not in {0, 1}:
         raise CommandError("ERR The bit argument must be 1 or 0.")
@@ -93,13 +93,13 @@ def bitpos(c: Caller, args: list[bytes]) -> Reply:
     found = _first_bit(_clipped(value, first, last, fill=0 if bit else 0xFF), bit)
     if found >= 0:
         return integer(base + found)
-    # With no end given the string counts as followed by zeros without end.
+    # Without an end argument, the string is treated as padded with infinite zeros.
     return integer(last + 1 if bit == 0 and len(args) < 5 else -1)
 
 
 @command("bitop")
 def bitop(c: Caller, args: list[bytes]) -> Reply:
-    """BITOP AND|OR|XOR|NOT destkey key [key ...]: shorter strings count as filled with zeros."""
+    """BITOP AND|OR|XOR|NOT destkey key [key ...]: shorter strings are padded with zeros."""
     name = args[1].lower()
     if name not in _OPERATIONS and name != b"not":
         raise syntax_error()
@@ -109,7 +109,7 @@ def bitop(c: Caller, args: list[bytes]) -> Reply:
     strings = [db.string_read(key) or b"" for key in args[3:]]
     length = max(len(string) for string in strings)
     if length:
-        # Little-endian, so that the zeros Redis fills up with are the leading ones of a number.
+        # Little-endian, so that Redis's zero padding becomes the leading zeros of a number.
         numbers = [int.from_bytes(string, "little") for string in strings]
         if name == b"not":
             result = numbers[0] ^ ((1 << 8 * length) - 1)
@@ -142,7 +142,7 @@ def parse_offset(c: Caller, text: bytes, width: int = 0) -> int:
 
 
 def room_for(c: Caller, key: bytes, last_bit: int) -> tuple[bytearray, bool]:
-    """The string at a key, long enough for this bit; and whether it had to grow."""
+    """Return the key's string, extended to hold `last_bit`, and whether it had to grow."""
     value = c.db.string(key)
     string = writable_string(c, key, value)
     missing = (last_bit >> 3) + 1 - len(string)
@@ -172,7 +172,7 @@ def _bit_range(value: String, start: int, end: int, *, in_bits: bool) -> tuple[i
 
 
 def _clipped(value: String, first: int, last: int, *, fill: int) -> String:
-    """The bytes that hold these bits; the bits beside them in the end bytes are those of `fill`."""
+    """Return the bytes that hold a bit range, with the bits outside it taken from `fill`."""
     piece = value[first >> 3 : (last >> 3) + 1]
     if first & 7 == 0 and last & 7 == 7:
         return piece
@@ -187,7 +187,7 @@ def _ones(value: String) -> int:
 
 
 def _first_other(value: String, byte: bytes) -> int:
-    """The place of the first byte that is not this one; the length of the string if all are."""
+    """Return the index of the first byte that differs from `byte`, or the string's length."""
     block = byte * _BLOCK_BYTES
     for start in range(0, len(value), _BLOCK_BYTES):
         piece = value[start : start + _BLOCK_BYTES]
@@ -199,7 +199,7 @@ def _first_other(value: String, byte: bytes) -> int:
 
 
 def _first_bit(value: String, bit: int) -> int:
-    """The place of the first bit with this value, or -1."""
+    """Return the position of the first bit with this value, or -1."""
     skipped = _first_other(value, b"\0" if bit else b"\xff")
     if skipped == len(value):
         return -1

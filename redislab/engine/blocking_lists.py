@@ -1,9 +1,9 @@
-"""List commands that wait for data: BLPOP, BRPOP, BLMPOP, BLMOVE, BRPOPLPUSH.
+"""Blocking list commands: BLPOP, BRPOP, BLMPOP, BLMOVE, BRPOPLPUSH.
 
-Each of them looks once, as its sibling in `lists.py` does, and where nothing is there returns a
-`Block`; the server calls the block's `serve` when a list has appeared at one of the keys. Replicas
-and the append-only file are sent the sibling that does not wait. Follows `src/t_list.c` and
-`src/blocked.c` of Redis 7.0.
+Each first tries its non-blocking counterpart from `lists.py` and, if there is no data, returns a
+`Block`. The server calls the block's `serve` when a list appears at one of the keys. The
+non-blocking command is what gets propagated to replicas and the append-only file. Follows
+`src/t_list.c` and `src/blocked.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -70,7 +70,7 @@ def take_or_wait(
     `take(client, key, value)` removes what the client gets and returns the reply. It may run for
     the client later, when it has waited.
     """
-    looks_again = kind is not ListValue  # Redis pops from a sorted set by way of ZPOPMIN
+    looks_again = kind is not ListValue  # Redis pops from a sorted set via ZPOPMIN
     for key in keys:
         found = c.db.typed(key, kind)
         if found is not None:
@@ -89,7 +89,8 @@ def take_or_wait(
         changes = client.engine.dirty
         reply = take(client, key, value)
         if take is _take_left or take is _take_right:
-            client.engine.dirty = changes  # what BLPOP is served with does not count in Redis
+            # Redis does not count serving a blocked BLPOP as a change
+            client.engine.dirty = changes
         return reply
 
     return Block(keys, timeout_s, serve, NULL_ARRAY[c.resp])
@@ -128,14 +129,14 @@ def _wait_to_move(
         if type(values) is not ListValue:
             return None
         changes = client.engine.dirty
-        # The ends in Redis's own words, where a client that need not wait sends on its own.
+        # Redis propagates its own lowercase directions here, and the client's spelling otherwise.
         reply = move_from(client, values, [*sent_on[:3], *map(bytes.lower, sent_on[3:])])
         client.engine.dirty = changes
         return reply
 
     values = c.db.typed(source, ListValue)
     if values is not None:
-        c.db.count_use(source)  # Redis goes on by way of LMOVE
+        c.db.count_use(source)  # Redis continues via LMOVE
         return move_from(c, values, sent_on)
     if c.deny_blocking:
         return NULL[c.resp]
@@ -143,10 +144,10 @@ def _wait_to_move(
 
 
 def parse_timeout(text: bytes) -> float:
-    """The timeout of a blocking command: seconds, rounded up to whole milliseconds.
+    """Parse a blocking command's timeout in seconds, rounded up to whole milliseconds.
 
     Raises:
-        CommandError: no number, or a negative one; so is one beyond 64 bits of milliseconds.
+        CommandError: The text is not a number, is negative, or exceeds 64 bits of milliseconds.
     """
     seconds = longdouble.parse(text)
     if seconds is None:

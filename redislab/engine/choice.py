@@ -16,10 +16,10 @@ _OUT_OF_RANGE = f"ERR value is out of range, value must between {-INT64_MAX} and
 
 
 def parse_count(text: bytes) -> int:
-    """The count, of either sign.
+    """Parse a count of either sign.
 
     Raises:
-        CommandError: no integer, or the one that has no opposite in 64 bits.
+        CommandError: The text is not an integer, or is -2**63, which cannot be negated.
     """
     count = parse_int(text)
     if count < -INT64_MAX:
@@ -28,7 +28,7 @@ def parse_count(text: bytes) -> int:
 
 
 def parse_count_and_flag(args: list[bytes], flag: bytes) -> tuple[int, bool]:
-    """`key count [flag]`, the flag being WITHVALUES or WITHSCORES: the count, whether it is set."""
+    """Parse `key count [WITHVALUES|WITHSCORES]`; return the count and whether `flag` is set."""
     count = parse_count(args[2])
     if len(args) == 3:
         return count, False
@@ -40,7 +40,7 @@ def parse_count_and_flag(args: list[bytes], flag: bytes) -> tuple[int, bool]:
 
 
 def places(random: Random, size: int, count: int) -> list[int]:
-    """Indexes of the chosen elements among `size`, which is not 0; all of them if few are there."""
+    """Return random indexes below `size` (nonzero), or all of them if `count` is that large."""
     if count < 0:
         return [int(random.random() * size) for _ in range(-count)]
     if count >= size:

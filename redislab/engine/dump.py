@@ -1,7 +1,7 @@
 """DUMP and RESTORE (`src/cluster.c` of Redis 7.0).
 
-A payload is read as deeply as Redis 7.0 reads it with `sanitize-dump-payload yes`, whatever is
-configured: damaged data cannot stand in a key here.
+A payload is always validated as deeply as Redis 7.0 does with `sanitize-dump-payload yes`, whatever
+the configuration, so corrupt data never ends up in a key.
 """
 
 from __future__ import annotations
@@ -40,10 +40,10 @@ def dump_value(engine: Engine, value: Any) -> bytes:
 
 
 def load_value(c: Caller, key: bytes, payload: bytes) -> Any:
-    """The value in a payload that a key is to have.
+    """Decode the value in a RESTORE payload for a key.
 
     Raises:
-        CommandError: it is damaged, from a newer version, or holds no value.
+        CommandError: The payload is corrupt, comes from a newer version, or holds no value.
     """
     if not is_sound(payload):
         raise CommandError(UNSOUND)
@@ -98,7 +98,7 @@ def restore(c: Caller, args: list[bytes]) -> Reply:
 
 
 class _Options(NamedTuple):
-    """What stands behind the payload."""
+    """The options of RESTORE, which follow the payload."""
 
     replace: bool = False
     absolute: bool = False
@@ -140,7 +140,7 @@ def _number(words: Iterator[bytes]) -> int:
 
 
 def _expiry(c: Caller, ttl_ms: int, *, absolute: bool) -> int:
-    """When the key is to expire, in milliseconds since the epoch; a sum is one of 64 bits in C."""
+    """Return the expiry time in milliseconds since the epoch, wrapping at 64 bits as in C."""
     if absolute:
         return ttl_ms
     at_ms = ttl_ms + c.engine.now_ms()

@@ -1,4 +1,4 @@
-"""The errors that commands answer, in the words of Redis 7.0 (`src/server.c`, shared objects)."""
+"""The error replies of commands, with the messages of Redis 7.0 (`src/server.c`)."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ class CommandError(Exception):
 
 
 class RedirectError(CommandError):
-    """Another node of the cluster serves the request, or none does now."""
+    """A cluster error: another node serves the request, or no node currently does."""
 
 
 WRONG_TYPE = "WRONGTYPE Operation against a key holding the wrong kind of value"
@@ -26,12 +26,12 @@ WOULD_OVERFLOW = "ERR increment or decrement would overflow"
 
 
 def shown(word: bytes) -> str:
-    """A word as an error message shows it: up to the first null, for messages are C strings."""
+    """Decode an argument for an error message, truncating at the first NUL like a C string."""
     return word.partition(b"\0")[0].decode("utf-8", "surrogateescape")
 
 
 def shown_last(word: bytes) -> str:
-    """The same where the message ends: `addReplyErrorFormat` takes line breaks off its end."""
+    """Decode an argument that ends a message, where `addReplyErrorFormat` strips line breaks."""
     return shown(word).rstrip("\r\n")
 
 

@@ -1,8 +1,8 @@
-"""When the keys of a database expire, and what that was before a snapshot was taken.
+"""The expiry times of a database's keys, with copy-on-write snapshots.
 
-A copy of half a million times takes ten milliseconds, in which nobody is served. A snapshot does
-without: from its begin on, the first change of a key's time puts aside what it was. That costs time
-at every change, so a dictionary does it only while there is a snapshot: it changes its class.
+Copying half a million expiry times would block the server for ten milliseconds. A snapshot avoids
+the copy: once it is taken, the first change to a key's expiry saves the old value. That slows down
+every change, so the dictionary switches to a tracking subclass only while a snapshot exists.
 """
 
 from __future__ import annotations
@@ -11,37 +11,37 @@ from typing import Any
 
 
 class Expires(dict[bytes, int]):
-    """By key, when it expires, in milliseconds since the epoch.
+    """The expiry time of each key, in milliseconds since the epoch.
 
-    Changed with no other methods than those that `_Kept` has.
+    Modify it only with the methods that `_TrackingExpires` overrides.
     """
 
     __slots__ = ("_before",)
 
     def __init__(self) -> None:
         super().__init__()
-        # For each snapshot: what its keys had that were changed since, None for no time.
+        # For each snapshot: the old expiry of each key changed since, or None if it had none.
         self._before: tuple[dict[bytes, int | None], ...] = ()
 
     def keep(self) -> ExpiresThen:
-        """What they are now; let go of it with `close`."""
+        """Return a snapshot of the current expiry times; release it with `close`."""
         before: dict[bytes, int | None] = {}
         self._before = (*self._before, before)
         self.__class__ = _Kept
         return ExpiresThen(self, before)
 
     def let_go(self, before: dict[bytes, int | None]) -> None:
-        """Put nothing more aside there."""
+        """Stop saving old values for the snapshot that owns `before`."""
         self._before = tuple(each for each in self._before if each is not before)
         if not self._before:
             self.__class__ = Expires
 
 
 class ExpiresThen:
-    """When keys expired at one moment.
+    """The expiry times of a database at one moment.
 
     Attributes:
-        count: how many did.
+        count: The number of keys that had an expiry.
     """
 
     __slots__ = ("_before", "_now", "count")
@@ -52,16 +52,16 @@ class ExpiresThen:
         self.count = len(now)
 
     def get(self, key: bytes) -> int | None:
-        """When a key expired, or None if it did not."""
+        """Return a key's expiry time at the snapshot, or None if it had none."""
         return self._before[key] if key in self._before else self._now.get(key)
 
     def close(self) -> None:
-        """Let go. May be called again; `get` must not be called any more."""
+        """Release the snapshot. This is idempotent; `get` must not be called afterward."""
         self._now.let_go(self._before)
 
 
 class _Kept(Expires):
-    """The same, while there is a snapshot."""
+    """The class of an `Expires` while it has snapshots, which saves old values on change."""
 
     __slots__ = ()
 

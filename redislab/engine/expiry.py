@@ -1,10 +1,10 @@
-"""Expiry: EXPIRE and TTL with their kin, PERSIST, and the active expire cycle.
+"""Key expiry: the EXPIRE and TTL families, PERSIST, and the active expire cycle.
 
-A key whose time has come is removed in two ways, as in `src/expire.c` of Redis 7.0. Lazily, by the
-first command that looks at it (`Keyspace.expire_if_due`). Actively, by `active_expire`, which the
-node's cron calls some times a second: it samples the keys that can expire, a few at a time, and
-goes on with a database as long as many of a sample were due. So memory is won back from keys that
-nobody asks for, without ever looking at all of them at once.
+An expired key is removed in one of two ways, as in `src/expire.c` of Redis 7.0. Lazily, by the
+first command that accesses it (`Keyspace.expire_if_due`). Or actively, by `active_expire`, which
+the node's cron calls several times a second: it samples a few keys with an expiry at a time, and
+stays with a database as long as many of the sampled keys have expired. This reclaims the memory of
+keys that are never accessed, without scanning all of them at once.
 """
 
 from __future__ import annotations
@@ -91,11 +91,11 @@ def persist(c: Caller, args: list[bytes]) -> Reply:
 
 
 def active_expire(engine: Engine, budget_keys: int) -> int:
-    """Remove some of the keys whose time has come; return how many were removed.
+    """Remove some expired keys and return how many were removed.
 
     Args:
-        engine: whose databases to look at; each call begins with the database after the last one.
-        budget_keys: how many keys may be sampled in this call, in place of Redis' limit on time.
+        engine: The engine. Each call starts at the database after the last one visited.
+        budget_keys: The maximum number of keys to sample, in place of Redis's time limit.
     """
     sampled = expired = 0
     databases, first = engine.databases, engine.next_expiring
@@ -120,11 +120,11 @@ def active_expire(engine: Engine, budget_keys: int) -> int:
 
 
 def expire_own(engine: Engine, budget_keys: int) -> None:
-    """Remove keys that the clients of a replica have let expire (`expireSlaveKeys`).
+    """Remove expired keys whose TTL was set by a writable replica's clients (`expireSlaveKeys`).
 
     Args:
-        engine: whose databases to look at.
-        budget_keys: how many keys may be looked at, and so long as most of them were due.
+        engine: The replica's engine.
+        budget_keys: The maximum number of keys to check. It stops early if few have expired.
     """
     own, alive = engine.own_expiring, 0
     while own and budget_keys and alive <= _OWN_ALIVE_MAX:
@@ -138,15 +138,15 @@ def expire_own(engine: Engine, budget_keys: int) -> None:
         if at < engine.now_ms():
             database.remove_expired(key)
         else:
-            own[place] = None  # behind all others
+            own[place] = None  # move it to the end
             alive += 1
 
 
 def _expire_some(database: Keyspace, most: int) -> tuple[int, int]:
-    """Look at the next few keys with an expiry; how many there were, and how many were due.
+    """Check the next few keys with an expiry; return the numbers checked and expired.
 
-    A round takes a list of all such keys and works it off from call to call: the part that the
-    cursor over the hash table's buckets plays in Redis.
+    Each round takes a list of all such keys and works through it across calls, which plays the role
+    of Redis's cursor over the hash table's buckets.
     """
     now = database.engine.now_ms()
     expires = database.expires
@@ -181,7 +181,7 @@ def _expire_some(database: Keyspace, most: int) -> tuple[int, int]:
 
 
 def _expire(c: Caller, args: list[bytes], base_ms: int, unit_ms: int) -> Reply:
-    """EXPIRE and its kin (`expireGenericCommand`): a time in the past deletes the key."""
+    """Run an EXPIRE-family command (`expireGenericCommand`); a past time deletes the key."""
     db = c.db
     key = args[1]
     conditions = _conditions(args)

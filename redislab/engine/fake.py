@@ -1,10 +1,9 @@
-"""fakeredis behind one adapter: its stream, which is the value type of streams here.
+"""The adapter to fakeredis, whose stream class is the value type of streams here.
 
-This is the only module that imports fakeredis or touches its private names, and the version is
-pinned exactly. Of its stream is used what holds the entries: which of them there are, and how Redis
-would pack them into nodes, by which approximate trimming goes. What a stream's entries and groups
-mean to commands stands in `streams.py` and the modules beside it; consumer groups are our own
-(`groups.py`).
+This is the only module that imports fakeredis or uses its private names. Because of those names,
+pyproject.toml limits fakeredis to a range of versions. Only the stream's entry storage is used: the
+entries, and how Redis would pack them into nodes, which determines approximate trimming. The
+commands are in `streams.py` and its sibling modules; consumer groups are our own (`groups.py`).
 """
 
 from __future__ import annotations
@@ -28,18 +27,18 @@ if TYPE_CHECKING:
 
 
 def _stream_module() -> ModuleType:
-    """The one module of fakeredis that is used, and not all the others.
+    """Import the one fakeredis module that is needed, without the rest of the package.
 
-    They bring clients, numpy where it is installed, and a second of waiting. So the module is
-    imported below empty packages, which are gone when it is there: whoever imports fakeredis gets
-    it as it is.
+    The rest pulls in clients and, if installed, numpy, and takes a second to load. So the module is
+    imported under empty stub packages that are removed afterward, which leaves a later `import
+    fakeredis` unaffected.
     """
     name = "fakeredis.model._stream"
     if "fakeredis" in sys.modules:
         return import_module(name)
     spec = find_spec("fakeredis")
     if spec is None or not spec.submodule_search_locations:
-        return import_module(name)  # which says what is missing
+        return import_module(name)  # raises the usual ImportError
     (folder, *_) = spec.submodule_search_locations
     for package, place in (("fakeredis", folder), ("fakeredis.model", f"{folder}/model")):
         sys.modules[package] = ModuleType(package)
@@ -59,17 +58,17 @@ if not TYPE_CHECKING:
         _found._StreamNode,
     )
 
-Entry = tuple[StreamId, list[bytes]]  # an id, and fields and values in turn
+Entry = tuple[StreamId, list[bytes]]  # an ID, and alternating fields and values
 
 
 class Stream(XStream):
-    """A stream of fakeredis, with what it forgets and Redis does not.
+    """A fakeredis stream, extended with the deleted entries that Redis retains.
 
     Attributes:
-        gone: the entries that were deleted from nodes that are still there: the master of the node
-            to their ids to their fields and values. Redis leaves them where they are and marks
-            them, and they go where their node goes, into DUMP and files.
-        weight: the bytes of its nodes (see `values.py`).
+        tombstones: The entries deleted from nodes that still exist, by the node's master ID and
+            then by entry ID. Redis only marks such entries, so they stay in their node, including
+            in DUMP payloads and files.
+        weight: The size of the nodes in bytes (see `values.py`).
     """
 
     def __init__(self) -> None:
@@ -125,7 +124,7 @@ def append(stream: Stream, entry: StreamId, words: list[bytes], limits: Encoding
 
 
 def delete(stream: Stream, entry: StreamId) -> bool:
-    """Delete an entry; tell whether it was there."""
+    """Delete an entry and return whether it existed."""
     if entry not in _contents(stream):
         return False
     node = stream._nodes[bisect_right(stream._nodes, entry, key=_master_of) - 1]
@@ -143,9 +142,9 @@ def delete(stream: Stream, entry: StreamId) -> bool:
 def trim(
     stream: Stream, length: int | None, least: StreamId | None, limit: int, *, exactly: bool
 ) -> int:
-    """Remove the oldest entries, down to a length or to an id, and return how many they were.
+    """Trim the oldest entries down to a length or a minimum ID; return the number removed.
 
-    Unless `exactly`, only whole nodes go, and with a `limit` not more entries than that.
+    Unless `exactly` is set, only whole nodes are removed, and at most `limit` entries if given.
     """
     threshold = None if least is None else StreamEntryKey(*least)
     count = nodes(stream)
@@ -161,7 +160,7 @@ def trim(
 
 
 def nodes(stream: Stream) -> int:
-    """How many nodes hold the entries."""
+    """Return the number of nodes."""
     return len(stream._nodes)
 
 
@@ -176,7 +175,7 @@ def last_node_bytes(stream: Stream) -> int:
 
 
 def first_of_nodes(stream: Stream) -> StreamId:
-    """The id of the first entry in the first node, deleted or not; the greatest one of nothing."""
+    """Return the first node's master ID, deleted or not; the greatest ID if there are no nodes."""
     return stream._nodes[0].master_id if stream._nodes else GREATEST
 
 
@@ -184,12 +183,12 @@ class Node(NamedTuple):
     """One node of a stream, as Redis packs entries.
 
     Attributes:
-        master: the id of its first entry, which may be deleted.
-        fields: the names of the fields of that one.
-        last: the id of its last entry, deleted or not.
-        live: how many entries there are.
-        gone: the entries that were deleted and still take space, in order.
-        size: what it takes, in bytes.
+        master: The ID of the node's first entry, which may be deleted.
+        fields: The field names of that entry.
+        last: The ID of the node's last entry, deleted or not.
+        live: The number of live entries.
+        tombstones: The deleted entries that still take up space, in order.
+        size: The node's size in bytes.
     """
 
     master: StreamId
@@ -236,7 +235,7 @@ def assemble(packed: list[Node], contents: list[Entry]) -> Stream:
 
 
 def first_id(stream: Stream) -> StreamId:
-    """The id of the first entry; the least one if there are no entries."""
+    """Return the ID of the first entry, or 0-0 if there are no entries."""
     return stream.first_id
 
 
@@ -246,7 +245,7 @@ def last_id(stream: Stream) -> StreamId:
 
 
 def max_deleted_id(stream: Stream) -> StreamId:
-    """The greatest id that XDEL has deleted; the least one if there is none."""
+    """Return the greatest ID that XDEL has deleted, or 0-0 if there is none."""
     return stream.max_deleted_id
 
 
@@ -258,7 +257,7 @@ def entries_added(stream: Stream) -> int:
 def set_counters(
     stream: Stream, last: StreamId, added: int | None = None, deleted: StreamId | None = None
 ) -> None:
-    """Set what a stream remembers of entries that are gone; None leaves a figure as it is."""
+    """Set the last ID, entries-added count and max deleted ID; None leaves a value unchanged."""
     stream._last_id = StreamEntryKey(*last)
     if added is not None:
         stream._entries_added = added
@@ -272,10 +271,10 @@ def groups(stream: Stream) -> dict[bytes, Group]:
 
 
 def duplicate(stream: Stream) -> Stream:
-    """An equal stream of its own."""
+    """Return an independent copy of a stream."""
     twin = copy(stream)
     twin._ids = stream._ids.copy()
-    twin._values_dict = stream._values_dict.copy()  # what is in it never changes
+    twin._values_dict = stream._values_dict.copy()  # the values are never mutated
     twin._nodes = [copy(node) for node in stream._nodes]
     twin.gone = {master: entries.copy() for master, entries in stream.gone.items()}
     copied: dict[bytes, Any] = {name: group.copy() for name, group in groups(stream).items()}
@@ -303,14 +302,14 @@ def _trimmable(
 
 
 def _keep(stream: Stream, node: _StreamNode, taken: Sequence[StreamId]) -> None:
-    """Keep entries that are about to be deleted from a node."""
+    """Record entries that are about to be deleted from a node."""
     values = _contents(stream)
     kept = stream.gone.setdefault(node.master_id, {})
     kept.update((entry, values[entry]) for entry in taken)
 
 
 def _keep_trimmed(stream: Stream, length: int | None, least: StreamId | None) -> None:
-    """Keep what an exact trim is about to delete from the first node that it leaves."""
+    """Record the entries that an exact trim will delete from the first remaining node."""
     all_ids = ids(stream)
     if length is None:
         end = bisect_left(all_ids, least or LEAST)
@@ -327,7 +326,7 @@ def _keep_trimmed(stream: Stream, length: int | None, least: StreamId | None) ->
 
 
 def _forget(stream: Stream) -> None:
-    """Forget the deleted entries of nodes that have gone themselves."""
+    """Drop the tombstones of nodes that have been removed."""
     if stream.gone:
         masters = {node.master_id for node in stream._nodes}
         stream.gone = {master: kept for master, kept in stream.gone.items() if master in masters}

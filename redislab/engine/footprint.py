@@ -1,8 +1,8 @@
-"""What Redis 7.0 would allocate for a key and its value (`objectComputeSize` in `src/object.c`).
+"""Estimate the memory that Redis 7.0 would allocate for a key (`objectComputeSize`).
 
 The size of a collection is a function of its length and its `weight`, the bytes of its elements.
 Collections keep their weight up to date, so `key_bytes` takes constant time, except for the first
-time after a collection was loaded, copied or converted to another encoding.
+time after a collection was loaded, copied or converted to another encoding. Follows `src/object.c`.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ def key_bytes(key: bytes, value: Any) -> int:
 
 
 def sampled_key_bytes(key: bytes, value: Any, samples: int) -> int:
-    """`key_bytes` from the first elements of a collection, as MEMORY USAGE has it; 0 for all."""
+    """Estimate `key_bytes` from `samples` elements (0 for all), as MEMORY USAGE does."""
     kind = type(value)
     if kind is bytes or kind is bytearray:
         return key_bytes(key, value)

@@ -1,8 +1,7 @@
-"""Places: GEOADD, GEOSEARCH, GEODIST and their kin, on sorted sets whose scores are geohashes.
+"""Geo commands: GEOADD, GEOSEARCH, GEODIST and others, on sorted sets scored by geohash.
 
-The arithmetic stands in `geohash.py`. Follows `src/geo.c` of Redis 7.0; the search commands share
-one reader of options there, `_Search` here, which is why GEORADIUS takes options that its
-documentation does not name.
+The arithmetic is in `geohash.py`. Follows `src/geo.c` of Redis 7.0, where the search commands share
+one option parser (`_Search` here), which is why GEORADIUS accepts undocumented options.
 """
 
 from __future__ import annotations
@@ -42,14 +41,14 @@ class Found(NamedTuple):
 
 @dataclass(slots=True)
 class Area:
-    """What a search covers, as its options tell it piece by piece."""
+    """The search area, filled in as the options are parsed."""
 
     center: tuple[float, float] | None = None  # longitude, latitude
     extent: tuple[float, float, float | None] | None = None  # width, height, radius
     unit_m: float = 1.0
 
     def shape(self) -> geohash.Shape:
-        """The shape that the pieces make."""
+        """Return the completed area as a shape."""
         assert self.center is not None
         assert self.extent is not None
         longitude, latitude = self.center
@@ -59,7 +58,7 @@ class Area:
 
 @dataclass(slots=True)
 class Options:
-    """How a search answers."""
+    """The options that control a search's results."""
 
     with_distance: bool = False
     with_hash: bool = False
@@ -71,12 +70,12 @@ class Options:
     store_distance: bool = False
 
 
-# -- single places -------------------------------------------------------------------------------
+# -- single members ------------------------------------------------------------------------------
 
 
 @command("geoadd")
 def geoadd(c: Caller, args: list[bytes]) -> Reply:
-    """GEOADD key [NX|XX] [CH] longitude latitude member [...]; sent on as the ZADD it is."""
+    """GEOADD key [NX|XX] [CH] longitude latitude member [...]; propagated as ZADD."""
     at = 2
     while at < len(args) and args[at].lower() in {b"nx", b"xx", b"ch"}:
         at += 1
@@ -189,18 +188,18 @@ def _around_member(c: Caller, args: list[bytes], *, stores: bool) -> bytes:
 
 
 class _Search:
-    """One request of the search family.
+    """One request of the GEOSEARCH and GEORADIUS family.
 
     Args:
-        c: the caller.
-        args: the request.
-        key_at: where the key stands in it.
-        options_at: where the options begin.
-        stores: whether the command can store what it finds.
-        fixed: whether center and radius stand in front of the options (GEORADIUS).
+        c: The caller.
+        args: The request.
+        key_at: The index of the key argument.
+        options_at: The index of the first option.
+        stores: Whether the command can store its results.
+        fixed: Whether the center and radius come before the options (GEORADIUS).
 
     Raises:
-        CommandError: WRONGTYPE, before anything else is looked at.
+        CommandError: WRONGTYPE, before anything else is checked.
     """
 
     def __init__(
@@ -219,7 +218,7 @@ class _Search:
         self.stores = stores
         self.fixed = fixed
         self.members = c.db.typed_read(args[key_at], SortedSetValue)
-        # Which of the options that exclude each other came.
+        # Which of the mutually exclusive options were given.
         self.from_member = self.from_place = self.by_radius = self.by_box = False
 
     def run(self, area: Area, options: Options) -> bytes:
@@ -247,7 +246,7 @@ class _Search:
         return _reply(found, area, options, self.c.resp) if found else EMPTY_ARRAY
 
     def _answer_option(self, word: bytes, left: int, options: Options) -> bool:
-        """Read an option that says how to answer; tell whether it was one."""
+        """Parse an option that controls the results; return whether `word` was one."""
         if word == b"withdist":
             options.with_distance = True
         elif word == b"withhash":
@@ -274,7 +273,7 @@ class _Search:
         return True
 
     def _area_option(self, word: bytes, left: int, area: Area) -> bool:
-        """Read an option of GEOSEARCH that says where to look; tell whether it was one."""
+        """Parse a GEOSEARCH option that defines the area; return whether `word` was one."""
         args, at = self.args, self.at
         if word == b"frommember" and left >= 1 and not self.from_place:
             if self.members is not None:
@@ -298,7 +297,7 @@ class _Search:
         return True
 
     def _check(self, options: Options) -> None:
-        """Refuse what does not go together, or is missing."""
+        """Reject conflicting or missing options."""
         details = options.with_distance or options.with_hash or options.with_place
         if options.store_key is not None and details:
             who = "STORE option in GEORADIUS" if self.fixed else "GEOSEARCHSTORE"
@@ -370,7 +369,7 @@ def _parse_place(longitude: bytes, latitude: bytes) -> tuple[float, float]:
 
 
 def _place_of(members: SortedSetValue, member: bytes) -> tuple[float, float]:
-    """Where a member is."""
+    """Return a member's longitude and latitude."""
     score = members.scores.get(member)
     if score is None:
         raise CommandError(_NOT_DECODED)

@@ -1,9 +1,10 @@
-"""Places on the earth as 52-bit integers, so that a sorted set of them can be searched.
+"""Geohashes: coordinates as 52-bit integers, so that a sorted set of them can be searched.
 
-A geohash interleaves the bits of a longitude and a latitude, each cut into 2**step parts. Places
-that share a prefix lie in the same rectangle, so a search by radius or box looks at the rectangle
-around its center and at the eight beside it. Follows `src/geohash.c` and `src/geohash_helper.c` of
-Redis 7.0: the same formulas in the same order, for the last digit of a distance depends on it.
+A geohash interleaves the bits of a longitude and a latitude, each divided into 2**step cells.
+Points that share a prefix lie in the same rectangle, so a search by radius or box scans the
+rectangle of its center and its eight neighbors. Follows `src/geohash.c` and `src/geohash_helper.c`
+of Redis 7.0, with the same formulas in the same order, because the last digit of a distance depends
+on it.
 """
 
 from __future__ import annotations
@@ -19,7 +20,7 @@ EARTH_RADIUS_M = 6372797.560856
 _ALPHABET = b"0123456789bcdefghjkmnpqrstuvwxyz"
 _DEGREE = pi / 180.0
 _MERCATOR_MAX_M = 20037726.37
-# Bits are spread apart, and gathered again, by halves: (shift, mask of what is then in its place).
+# The (shift, mask) steps that interleave and deinterleave bits.
 _SPREADING = (
     (16, 0x0000FFFF0000FFFF),
     (8, 0x00FF00FF00FF00FF),
@@ -41,15 +42,15 @@ _AROUND = ((0, 0), (0, 1), (0, -1), (1, 0), (-1, 0), (1, 1), (-1, 1), (1, -1), (
 
 @dataclass(frozen=True, slots=True)
 class Shape:
-    """What a search covers: a circle, or a box along the axes, around a place.
+    """A search area: a circle or an axis-aligned box around a point.
 
     Attributes:
-        longitude: of the center, in degrees.
-        latitude: of the center, in degrees.
-        width: of the box; twice the radius of a circle. In units.
-        height: as width.
-        radius: of the circle, in units; None for a box.
-        unit_m: the length of a unit in meters.
+        longitude: The center's longitude in degrees.
+        latitude: The center's latitude in degrees.
+        width: The width of the box, or the diameter of the circle, in units.
+        height: The height of the box, or the diameter of the circle, in units.
+        radius: The radius of the circle in units, or None for a box.
+        unit_m: The length of a unit in meters.
     """
 
     longitude: float
@@ -60,7 +61,7 @@ class Shape:
     unit_m: float
 
     def distance_to(self, longitude: float, latitude: float) -> float | None:
-        """The distance of a place from the center in meters; None if it lies outside."""
+        """Return a point's distance from the center in meters, or None if it is outside."""
         if self.radius is not None:
             away = distance(self.longitude, self.latitude, longitude, latitude)
             return None if away > self.radius * self.unit_m else away
@@ -85,7 +86,7 @@ class Area:
 def encode(
     longitude: float, latitude: float, step: int = STEP_MAX, latitude_max: float = LATITUDE_MAX
 ) -> int:
-    """The geohash of a place: `step` bits of its longitude and as many of its latitude."""
+    """Return the geohash of a point, with `step` bits each of longitude and latitude."""
     north = (latitude + latitude_max) / (latitude_max + latitude_max)
     east = (longitude + LONGITUDE_MAX) / (LONGITUDE_MAX + LONGITUDE_MAX)
     cells = float(1 << step)
@@ -106,7 +107,7 @@ def decode(geohash: int, step: int = STEP_MAX) -> Area:
 
 
 def place(score: float) -> tuple[float, float]:
-    """Longitude and latitude that a score of a sorted set stands for: its rectangle's middle."""
+    """Return the longitude and latitude of a sorted set score: the center of its rectangle."""
     area = decode(_as_uint64(score))
     longitude = (area.west + area.east) / 2
     latitude = (area.south + area.north) / 2
@@ -124,7 +125,7 @@ def text(score: float) -> bytes:
 
 
 def distance(longitude1: float, latitude1: float, longitude2: float, latitude2: float) -> float:
-    """Meters between two places on a sphere, by the haversine formula."""
+    """Return the distance in meters between two points, by the haversine formula."""
     v = sin((longitude2 * _DEGREE - longitude1 * _DEGREE) / 2)
     if v == 0.0:
         return _north_south(latitude1, latitude2)
@@ -135,7 +136,7 @@ def distance(longitude1: float, latitude1: float, longitude2: float, latitude2: 
 
 
 def score_ranges(shape: Shape) -> list[tuple[int, int]]:
-    """The half-open ranges of scores that hold every place within a shape, and others beside."""
+    """Return half-open score ranges that cover every point in a shape, and some outside it."""
     west, east, south, north = _bounds(shape)
     step = _step_for(shape)
     if step > 1 and not _covers(shape, step, (west, east, south, north)):
@@ -167,7 +168,7 @@ def score_ranges(shape: Shape) -> list[tuple[int, int]]:
 
 
 def _step_for(shape: Shape) -> int:
-    """How many bits make rectangles about as large as the shape."""
+    """Return the bits per coordinate that give rectangles about the size of the shape."""
     if shape.radius is not None:
         meters = shape.radius
     else:
@@ -235,14 +236,14 @@ def _north_south(latitude1: float, latitude2: float) -> float:
 
 
 def _spread(bits: int) -> int:
-    """Put 32 bits on the even places of 64."""
+    """Spread 32 bits to the even bit positions of a 64-bit integer."""
     for shift, mask in _SPREADING:
         bits = (bits | bits << shift) & mask
     return bits
 
 
 def _gather(bits: int) -> int:
-    """Take the 32 bits on the even places of 64."""
+    """Collect the 32 bits at the even bit positions of a 64-bit integer."""
     for shift, mask in _GATHERING:
         bits = (bits | bits >> shift) & mask
     return bits

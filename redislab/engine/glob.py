@@ -1,8 +1,8 @@
 """Glob patterns as Redis matches them (`stringmatchlen` in `src/util.c` of Redis 7.0).
 
-Used by KEYS, SCAN, PSUBSCRIBE, CONFIG GET and others. A pattern becomes a regular expression: every
-element except `*` matches one byte, so the part between two stars may be taken at its leftmost
-place, and matching stays linear for each part however many stars there are.
+Used by KEYS, SCAN, PSUBSCRIBE, CONFIG GET and others. A pattern becomes a regular expression. Every
+element except `*` matches one byte, so the part between two stars can be matched at its leftmost
+position, and matching stays linear for each part however many stars there are.
 """
 
 from __future__ import annotations
@@ -34,8 +34,7 @@ def compiled(pattern: bytes, *, ignore_case: bool = False) -> re.Pattern[bytes]:
     flags = re.DOTALL | (re.IGNORECASE if ignore_case else 0)
     if len(parts) == 1:
         return re.compile(parts[0], flags)
-    # Redis looks at no pattern but the empty one where there is no text left to match: `*` takes
-    # anything but the empty text.
+    # In Redis only the empty pattern matches an empty text, so even `*` needs at least one byte.
     parts[0] = b"(?=.)" + parts[0]
     middle = [b"(?>.*?%b)" % part for part in parts[1:-1] if part]
     if len(middle) + bool(parts[-1]) > _STARS_MAX:
@@ -44,7 +43,7 @@ def compiled(pattern: bytes, *, ignore_case: bool = False) -> re.Pattern[bytes]:
 
 
 def _element(pattern: bytes, at: int) -> tuple[bytes, int]:
-    """The expression for what stands at a position, and the position after it."""
+    """Return the regex for the pattern element at a position, and the position after it."""
     char = pattern[at : at + 1]
     if char == b"?":
         return b".", at + 1
@@ -76,7 +75,7 @@ def _class(pattern: bytes, at: int) -> tuple[bytes, int]:
 
 
 def _range(one: int, other: int) -> bytes:
-    """What lies between two bytes, in whichever order; bytes from 0x80 on count as negative."""
+    """Return the regex range between two bytes in either order, compared as signed chars."""
     low, high = sorted(byte - 256 if byte > 127 else byte for byte in (one, other))
     if low < 0 <= high:
         return b"\\x%02x-\\xff\\x00-\\x%02x" % (low + 256, high)

@@ -1,8 +1,8 @@
-"""Consumer groups of streams as plain state (`streamCG` and its kin in `src/stream.h`, Redis 7.0).
+"""The state of stream consumer groups (`streamCG` and related types in `src/stream.h`, 7.0).
 
-A group remembers the last entry it has handed out, and for every entry that was handed out and not
-yet acknowledged who has it, since when, and how often it was delivered. Such a `Pending` stands in
-two maps ordered by id: that of the group and that of its consumer.
+A group stores the ID of its last delivered entry and, for each delivered but unacknowledged entry,
+its owner, delivery time and delivery count. Each such `Pending` is in two maps ordered by ID: the
+group's and its consumer's.
 """
 
 from __future__ import annotations
@@ -17,11 +17,11 @@ from redislab.engine.stream_ids import LEAST, StreamId
 
 @dataclass(slots=True, eq=False)
 class Consumer:
-    """A member of a group.
+    """A member of a consumer group.
 
     Attributes:
-        seen_ms: when it last asked for something, in milliseconds since the epoch.
-        pending: what it has to acknowledge: `Pending` by id, in order.
+        seen_ms: The time of its last request, in milliseconds since the epoch.
+        pending: Its unacknowledged entries, as `Pending` by ID, in order.
     """
 
     name: bytes
@@ -31,12 +31,12 @@ class Consumer:
 
 @dataclass(slots=True, eq=False)
 class Pending:
-    """An entry that was delivered and is not acknowledged.
+    """An entry that was delivered but not acknowledged.
 
     Attributes:
-        consumer: who has it; None for an instant, while XCLAIM FORCE makes it.
-        delivered_ms: when it was delivered last.
-        times: how often that happened.
+        consumer: The owner; briefly None while XCLAIM FORCE creates the entry.
+        delivered_ms: The time of the last delivery.
+        delivery_count: The number of deliveries.
     """
 
     consumer: Consumer | None
@@ -49,9 +49,9 @@ class Group:
     """A consumer group.
 
     Attributes:
-        last_id: of the last entry it has handed out.
-        entries_read: how many entries up to that one there were in the stream; None if unknown.
-        name_bytes: what Redis would allocate for the names of its consumers.
+        last_id: The ID of the last delivered entry.
+        entries_read: The number of stream entries up to that ID, or None if unknown.
+        name_bytes: The bytes that Redis would allocate for the consumers' names.
     """
 
     last_id: StreamId
@@ -67,7 +67,7 @@ class Group:
         return consumer
 
     def give(self, entry: StreamId, pending: Pending, consumer: Consumer) -> None:
-        """Let a consumer have an entry, whoever had it before."""
+        """Assign a pending entry to a consumer, removing it from its previous owner."""
         if pending.consumer is not consumer:
             if pending.consumer is not None:
                 del pending.consumer.pending[entry]
@@ -76,7 +76,7 @@ class Group:
         self.pending[entry] = pending
 
     def drop(self, entry: StreamId) -> bool:
-        """Forget a pending entry; tell whether it was there."""
+        """Remove a pending entry and return whether it existed."""
         pending: Pending | None = self.pending.pop(entry, None)
         if pending is None:
             return False
@@ -85,7 +85,7 @@ class Group:
         return True
 
     def remove_consumer(self, name: bytes) -> int | None:
-        """Remove a consumer and what it has; how many entries that were, None without consumer."""
+        """Remove a consumer and its pending entries; return their number, or None if not found."""
         consumer = self.consumers.pop(name, None)
         if consumer is None:
             return None
@@ -95,7 +95,7 @@ class Group:
         return len(consumer.pending)
 
     def copy(self) -> Group:
-        """An equal group of its own."""
+        """Return an independent copy of the group."""
         twin = Group(self.last_id, self.entries_read)
         for name, consumer in self.consumers.items():
             twin.add_consumer(name, consumer.seen_ms)
@@ -112,7 +112,7 @@ def _name_bytes(name: bytes) -> int:
 
 @dataclass(frozen=True, slots=True)
 class Counters:
-    """What a stream knows of its entries, those that are gone included."""
+    """A stream's length, entries-added count and boundary IDs, which account for deletions."""
 
     length: int
     added: int
@@ -126,7 +126,7 @@ class Counters:
         return bool(self.length) and LEAST != deleted >= self.first_id and entry <= deleted
 
     def read_up_to(self, entry: StreamId) -> int | None:
-        """How many entries there have been up to an id; None if that is not to be known.
+        """Return the number of entries ever added up to an ID, or None if it cannot be known.
 
         Follows `streamEstimateDistanceFromFirstEverEntry`.
         """
@@ -145,7 +145,7 @@ class Counters:
         return None
 
     def lag_of(self, group: Group) -> int | None:
-        """How many entries a group has yet to read; None if that is not to be known."""
+        """Return the number of entries that a group has yet to read, or None if unknown."""
         if not self.added:
             return 0
         read = group.entries_read
@@ -154,7 +154,7 @@ class Counters:
         return None if read is None else self.added - read
 
     def advance(self, group: Group, entry: StreamId) -> None:
-        """Let a group have read an entry, and keep its count right as far as that is possible."""
+        """Advance a group's last ID to an entry, and update its entries-read count if possible."""
         if entry <= group.last_id:
             return
         if group.entries_read is not None and not self.has_holes_after(entry):

@@ -1,6 +1,6 @@
-"""Hashes: HSET, HGET, HINCRBY and their kin, as `src/t_hash.c` of Redis 7.0 has them.
+"""Hash commands: HSET, HGET, HINCRBY and others (`src/t_hash.c` of Redis 7.0).
 
-HSCAN stands with the other scans.
+HSCAN is with the other scan commands.
 """
 
 from __future__ import annotations
@@ -60,7 +60,7 @@ def hset(c: Caller, args: list[bytes]) -> Reply:
 
 @command("hmset")
 def hmset(c: Caller, args: list[bytes]) -> Reply:
-    """HMSET key field value [field value ...]: HSET with another answer."""
+    """HMSET key field value [field value ...]: like HSET, but replies OK."""
     _set_fields(c, args, "hmset")
     return OK
 
@@ -106,7 +106,7 @@ def hincrby(c: Caller, args: list[bytes]) -> Reply:
 
 @command("hincrbyfloat")
 def hincrbyfloat(c: Caller, args: list[bytes]) -> Reply:
-    """HINCRBYFLOAT key field increment: the new value, as text; sent on as the HSET it is."""
+    """HINCRBYFLOAT key field increment: the new value, as text; propagated as HSET."""
     increment = longdouble.parse(args[3])
     if increment is None:
         raise CommandError(NOT_FLOAT)

@@ -1,21 +1,21 @@
-"""The HyperLogLog of Redis, byte for byte (`src/hyperloglog.c` of Redis 7.0).
+"""Redis's HyperLogLog data structure, byte for byte (`src/hyperloglog.c` of Redis 7.0).
 
-A HyperLogLog is a string. Its header is 16 bytes:
+A HyperLogLog is a string with a 16-byte header:
 
 | offset | size | |
 | --- | --- | --- |
 | 0 | 4 | `HYLL` |
 | 4 | 1 | encoding: 0 dense, 1 sparse |
 | 5 | 3 | zero |
-| 8 | 8 | the cached cardinality, little-endian; the top bit says that it is out of date |
+| 8 | 8 | the cached cardinality, little-endian; the top bit marks it as stale |
 
-Then come 16384 registers. Each holds the longest run of zero bits, plus one, seen at the end of
-the hashes that chose it. Dense, they are 6 bits each, the first in the low bits of the first byte.
-Sparse, they are runs: `00xxxxxx` is x+1 zeros, `01xxxxxx yyyyyyyy` is xy+1 zeros, `1vvvvvxx` is
-x+1 registers that hold v+1.
+The header is followed by 16384 registers. Each holds the longest run of trailing zero bits, plus
+one, among the hashes that map to it. In the dense encoding they are 6 bits each, the first in the
+low bits of the first byte. In the sparse encoding they are runs: `00xxxxxx` is x+1 zeros, `01xxxxxx
+yyyyyyyy` is xy+1 zeros, and `1vvvvvxx` is x+1 registers that hold v+1.
 
-The estimate is that of Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog
-sketches", arXiv:1702.01284. The commands stand in `hyperloglog.py`.
+The estimator is from Otmar Ertl, "New cardinality estimation algorithms for HyperLogLog sketches",
+arXiv:1702.01284. The commands are in `hyperloglog.py`.
 """
 
 from __future__ import annotations
@@ -52,7 +52,7 @@ class CorruptedError(Exception):
 
 
 def empty() -> bytearray:
-    """A HyperLogLog of nothing: sparse, one run of zeros."""
+    """Return an empty HyperLogLog: sparse, with one run of zeros."""
     return bytearray(b"HYLL" + bytes((SPARSE,)) + bytes(11) + _zeros(REGISTERS))
 
 
@@ -71,7 +71,7 @@ def cached_count(string: bytes | bytearray) -> int | None:
 
 
 def cache_count(string: bytearray, count: int) -> None:
-    """Remember a cardinality."""
+    """Store a cardinality in the header's cache."""
     string[8:16] = count.to_bytes(8, "little")
 
 
@@ -110,7 +110,7 @@ def estimate(values: bytes) -> int:
 
 
 def place(element: bytes) -> tuple[int, int]:
-    """The register an element chooses, and the value it wants there."""
+    """Return the index of an element's register, and the element's value for it."""
     value = hash64(element)
     rest = (value >> _INDEX_BITS) | (1 << _RANK_BITS)
     return value & (REGISTERS - 1), (rest & -rest).bit_length()
@@ -134,13 +134,13 @@ def hash64(data: bytes) -> int:
 
 
 def raise_register(string: bytearray, index: int, value: int, sparse_max_bytes: int) -> bool:
-    """Raise a register to a value if it is lower; tell whether it was.
+    """Raise a register to a value if it is lower; return whether it changed.
 
     A sparse HyperLogLog becomes dense, in place, when the value does not fit into a run or the
     string would outgrow `sparse_max_bytes` (`hll-sparse-max-bytes`).
 
     Raises:
-        CorruptedError: there is no run for this register.
+        CorruptedError: No run covers this register.
     """
     if string[4] == DENSE:
         return _raise_dense(string, index, value)
@@ -164,13 +164,13 @@ def raise_register(string: bytearray, index: int, value: int, sparse_max_bytes: 
 def raise_registers(
     string: bytearray, wanted: Iterable[tuple[int, int]], sparse_max_bytes: int
 ) -> int:
-    """`raise_register` for many of them, in their order; how many were raised.
+    """Apply `raise_register` to many (index, value) pairs; return how many registers changed.
 
-    It comes to the same bytes. The runs of a sparse one are taken apart once, and found by
-    bisection.
+    The result is byte-identical, but the runs of a sparse HyperLogLog are decoded only once and
+    found by bisection.
 
     Raises:
-        CorruptedError: there is no run for one of these registers.
+        CorruptedError: No run covers one of these registers.
     """
     rest = iter(wanted)
     raised = 0
@@ -202,7 +202,7 @@ def set_registers(string: bytearray, values: bytes) -> None:
 
 
 def greatest(left: bytes, right: bytes) -> bytes:
-    """The greater one of each two registers."""
+    """Return the elementwise maximum of two register arrays."""
     # All bytes are below 128, so that a difference with the top bit set in front borrows from no
     # neighbor, and keeps that bit where the left byte is not the smaller one.
     one, other = int.from_bytes(left, "little"), int.from_bytes(right, "little")
@@ -227,9 +227,9 @@ class Run(NamedTuple):
     """A run of equal registers in a sparse HyperLogLog.
 
     Attributes:
-        at, size: where it stands in the string, in bytes.
-        first, length: the registers it covers.
-        value: what they hold.
+        at, size: The run's byte offset and size in the string.
+        first, length: The first register that it covers, and the number of registers.
+        value: The value of those registers.
     """
 
     at: int
@@ -262,10 +262,10 @@ def runs(string: bytes | bytearray) -> Iterator[Run]:
 
 
 class _Runs:
-    """The runs of a sparse HyperLogLog taken apart: where each begins, and its bytes.
+    """The decoded runs of a sparse HyperLogLog: each run's first register and its bytes.
 
     Raises:
-        CorruptedError: they are not 16384 registers.
+        CorruptedError: The runs do not add up to 16384 registers.
     """
 
     def __init__(self, string: bytearray) -> None:
@@ -281,7 +281,7 @@ class _Runs:
             raise CorruptedError
 
     def raise_register(self, index: int, value: int, sparse_max_bytes: int) -> bool | None:
-        """What `raise_register` does with a sparse one; None if it has to become dense first."""
+        """Like the module's `raise_register`; return None if it must become dense first."""
         if value > _RUN_VALUE_MAX:
             return None
         place = bisect_right(self.firsts, index) - 1
@@ -307,7 +307,7 @@ class _Runs:
         return True
 
     def _merge(self, at: int) -> None:
-        """Join equal neighbors among the five runs from a place on."""
+        """Merge equal neighbors among the five runs starting at index `at`."""
         codes = self.codes
         for _ in range(5):
             if at + 1 >= len(codes):
@@ -323,9 +323,9 @@ class _Runs:
 
 
 def _locate(string: bytearray, index: int) -> tuple[Run, int]:
-    """The run that covers a register, and where the run before it stands.
+    """Return the run that covers a register, and the offset of the previous run.
 
-    This is what PFADD spends its time on: no object is made for the runs passed over.
+    This is PFADD's hot loop, so it creates no objects for the runs that it skips.
     """
     before_at = at = HEADER
     first, end = 0, len(string)
@@ -360,7 +360,7 @@ def _ones(value: int, length: int) -> bytes:
 
 
 def _split(run: Run, index: int, value: int) -> bytes:
-    """What to write for a run of which one register gets a value of its own."""
+    """Return the runs that replace `run` when one of its registers gets a new value."""
     left, right = index - run.first, run.first + run.length - 1 - index
     middle = _ones(value, 1)
     if run.value:
@@ -369,7 +369,7 @@ def _split(run: Run, index: int, value: int) -> bytes:
 
 
 def _merge(string: bytearray, at: int) -> None:
-    """Join equal neighbours among the five runs from a place on."""
+    """Merge equal neighbors among the five runs starting at offset `at`."""
     for _ in range(5):
         if at >= len(string):
             return
@@ -395,15 +395,15 @@ def _raise_dense(string: bytearray, index: int, value: int) -> bool:
     return True
 
 
-# Four registers stand in three bytes. These tables tell what each byte gives to a register, so that
-# `bytes.translate` takes all of them apart at once.
+# Four registers occupy three bytes. These tables give each byte's contribution to a register, so
+# that `bytes.translate` can unpack all of them at once.
 _LOW6 = bytes(byte & 63 for byte in range(256))
 _TOP2 = bytes(byte >> 6 for byte in range(256))
 _LOW4 = bytes((byte & 15) << 2 for byte in range(256))
 _TOP4 = bytes(byte >> 4 for byte in range(256))
 _LOW2 = bytes((byte & 3) << 4 for byte in range(256))
 _TOP6 = bytes(byte >> 2 for byte in range(256))
-# And these what a register gives to each byte.
+# These give a register's contribution to each byte.
 _UP6 = bytes(byte << 6 & 0xFF for byte in range(256))
 _UP4 = bytes(byte << 4 & 0xFF for byte in range(256))
 _UP2 = bytes(byte << 2 & 0xFF for byte in range(256))

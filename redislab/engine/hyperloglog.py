@@ -1,6 +1,6 @@
-"""HyperLogLogs: PFADD, PFCOUNT, PFMERGE and the commands for looking inside.
+"""HyperLogLog commands: PFADD, PFCOUNT, PFMERGE, PFDEBUG and PFSELFTEST.
 
-A HyperLogLog is an ordinary string, so GET, DUMP and the rest work on it; `hll.py` knows its bytes.
+A HyperLogLog is an ordinary string, so GET, DUMP and the rest work on it; `hll.py` has the format.
 Follows the commands of `src/hyperloglog.c` in Redis 7.0.
 """
 
@@ -15,7 +15,7 @@ from redislab.wire.resp import OK, ONE, ZERO, array, bulk, integer, simple
 _CORRUPTED = "INVALIDOBJ Corrupted HLL object detected"
 _NOT_ONE = "WRONGTYPE Key is not a valid HyperLogLog string value."
 _NO_KEY = "ERR The specified key does not exist"
-_FEW_ELEMENTS = 8  # to take all runs apart does not pay for fewer
+_FEW_ELEMENTS = 8  # for fewer, decoding all runs does not pay off
 _NOT_SPARSE = "ERR HLL encoding is not sparse"
 _SELF_TEST_ELEMENTS = 1000
 
@@ -49,7 +49,7 @@ def pfadd(c: Caller, args: list[bytes]) -> Reply:
 
 @command("pfcount")
 def pfcount(c: Caller, args: list[bytes]) -> Reply:
-    """PFCOUNT key [key ...]: the estimate, of several keys that of their union."""
+    """PFCOUNT key [key ...]: the estimated cardinality; for several keys, of their union."""
     if len(args) > 2:
         return integer(hll.estimate(_union(c, args[1:])[0]))
     value = _existing(c.db.lookup_read(args[1]))
@@ -66,7 +66,7 @@ def pfcount(c: Caller, args: list[bytes]) -> Reply:
 
 @command("pfmerge")
 def pfmerge(c: Caller, args: list[bytes]) -> Reply:
-    """PFMERGE destkey [sourcekey ...]: the destination is one of those merged."""
+    """PFMERGE destkey [sourcekey ...]: the destination is also one of the sources."""
     db, key = c.db, args[1]
     values, is_dense = _union(c, args[1:])
     value = db.lookup(key)

@@ -1,7 +1,7 @@
-"""Keys of any type: DEL, RENAME, COPY, KEYS, FLUSHALL, OBJECT and their kin.
+"""Generic key commands: DEL, RENAME, COPY, KEYS, FLUSHALL, OBJECT and others.
 
-Follows `src/db.c` and, for OBJECT, `src/object.c` of Redis 7.0. SCAN stands in `scan.py`, expiry in
-`expiry.py`, MEMORY USAGE in `memory.py`.
+Follows `src/db.c` and, for OBJECT, `src/object.c` of Redis 7.0. SCAN is in `scan.py`, expiry in
+`expiry.py`, and MEMORY USAGE in `memory.py`.
 """
 
 from __future__ import annotations
@@ -38,7 +38,7 @@ _NO_IDLE_TIME = f"ERR An LFU maxmemory policy is selected, idle time not tracked
 _NO_FREQUENCY = (
     f"ERR An LFU maxmemory policy is not selected, access frequency not tracked. {_POLICY_CHANGE}"
 )
-_PIECES = 64  # what is made of more is freed in another thread (LAZYFREE_THRESHOLD)
+_PIECES = 64  # Redis frees a value with more allocations in another thread
 _SHARED_INTEGERS = 10_000  # Redis keeps one object for each integer below this
 _SHARED_REFERENCES = 2**31 - 1  # the reference count such an object shows
 
@@ -75,7 +75,7 @@ def del_(c: Caller, args: list[bytes]) -> Reply:
 
 @command("unlink")
 def unlink(c: Caller, args: list[bytes]) -> Reply:
-    """UNLINK key [key ...]: DEL, but that Redis frees what is large in another thread."""
+    """UNLINK key [key ...]: like DEL, but Redis frees large values in another thread."""
     values = c.db.values
     large = [
         key for key in dict.fromkeys(args[1:]) if key in values and pieces(values[key]) > _PIECES
@@ -181,7 +181,7 @@ def randomkey(c: Caller, args: list[bytes]) -> Reply:
 
 @command("dbsize")
 def dbsize(c: Caller, args: list[bytes]) -> Reply:
-    """DBSIZE: keys whose time has come count until they are removed."""
+    """DBSIZE: expired keys count until they are removed."""
     return integer(len(c.db.values))
 
 
@@ -244,7 +244,7 @@ def object_encoding(c: Caller, args: list[bytes]) -> Reply:
 
 @command("object|refcount")
 def object_refcount(c: Caller, args: list[bytes]) -> Reply:
-    """OBJECT REFCOUNT key: 1, but for small integers, which all keys share."""
+    """OBJECT REFCOUNT key: 1, except for the small integers that all keys share."""
     value = c.db.inspect(args[2])
     if value is None:
         return NULL[c.resp]
@@ -269,7 +269,7 @@ def object_idletime(c: Caller, args: list[bytes]) -> Reply:
 
 @command("object|freq")
 def object_freq(c: Caller, args: list[bytes]) -> Reply:
-    """OBJECT FREQ key: the counter of its uses."""
+    """OBJECT FREQ key: its LFU counter."""
     if c.db.inspect(args[2]) is None:
         return NULL[c.resp]
     if "lfu" not in c.engine.maxmemory_policy:
@@ -287,12 +287,12 @@ def object_help(c: Caller, args: list[bytes]) -> Reply:
 
 
 def type_name(value: Any) -> bytes:
-    """What TYPE answers for a value; `none` for None."""
+    """Return the TYPE name of a value; `none` for None."""
     return b"none" if value is None else type_names.get(type(value), b"unknown")
 
 
 def duplicate(value: Any) -> Any:
-    """An equal value of its own, with the same encoding."""
+    """Return an independent copy of a value, with the same encoding."""
     if type(value) is HashValue:
         twin = HashValue(value)
         twin.packed = value.packed
@@ -372,11 +372,11 @@ def _check_flush(args: list[bytes]) -> None:
 
 
 def _propagate_always(c: Caller, args: list[bytes]) -> None:
-    """Replicas are told to flush even where there was nothing to flush here."""
+    """Propagate the flush to replicas even if there was nothing to flush here."""
     c.rewrite(*args)
 
 
 def _has_own_integers(engine: Engine) -> bool:
-    """Whether each key needs an integer object of its own, to keep its last use in."""
+    """Return whether integers cannot be shared, because each key stores its LRU or LFU data."""
     policy = engine.maxmemory_policy
     return bool(engine.maxmemory) and ("lru" in policy or "lfu" in policy)

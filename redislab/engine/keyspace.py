@@ -1,13 +1,13 @@
-"""One numbered database: keys, their values, and when they expire.
+"""The keyspace: numbered databases of keys, their values and their expiry times.
 
-`Keyspace` is Redis' `redisDb` (`src/server.h`, `src/db.c`): a dictionary of values and a second one
-of expiry times. Commands read through `lookup...` so that a key whose time has come is gone for
-them, and report every change through `changed`, which is where WATCH, keyspace events, client-side
-caching and the count of unsaved changes are told. Both note the key for the running count of memory
-(`ledger.py`); code that changes a key without them has to note it in `unsettled` itself.
+`Keyspace` is Redis's `redisDb` (`src/server.h`, `src/db.c`): one dictionary of values and one of
+expiry times. Commands read through the `lookup` methods, which hide expired keys. They report every
+change through `changed`, which drives WATCH, keyspace events, client-side caching and the count of
+unsaved changes. Both mark the key for memory accounting (`ledger.py`); code that changes a key
+without them must add it to `unsettled` itself.
 
-`Engine` holds the databases of one node together with what their commands need from outside: the
-node's clock and its random source. Nothing here reads a clock or draws a number of its own.
+`Engine` holds the databases of one node, along with what their commands need from outside: the
+node's clock and its random number generator. Nothing here has a clock or randomness of its own.
 """
 
 from __future__ import annotations
@@ -32,8 +32,8 @@ from redislab.wire.rdb.strings import Compress
 
 V = TypeVar("V")
 
-_WAITED_FOR = frozenset({b"list", b"zset", b"stream"})  # no client waits for a key of other types
-# The event of a change that comes of replacing a whole database: FLUSHALL, SWAPDB.
+_WAITED_FOR = frozenset({b"list", b"zset", b"stream"})  # the types that clients can block on
+# The event for a change caused by replacing a whole database (FLUSHALL, SWAPDB).
 REPLACED = b"\0replaced"
 
 
@@ -49,56 +49,57 @@ class Engine:
     def __init__(self, databases: int, now_ms: Callable[[], int], random: Random) -> None:
         self.now_ms = now_ms
         self.random = random
-        self.lru_clock = 0  # milliseconds since the epoch, as of the last `Uses.tick`
+        self.lru_clock = 0  # milliseconds since the epoch, as of the last `AccessTracker.tick`
         self.limits = EncodingLimits()
         # Directives of redis.conf that data commands look at.
         self.proto_max_bulk_len = 512 * 1024 * 1024
         self.maxmemory = 0
         self._maxmemory_policy = "noeviction"
-        # Compresses the strings in RDB files and in what DUMP answers, as LZF does.
+        # The LZF compressor for strings in RDB files and DUMP payloads.
         self.compress: Compress | None = None
         # Counted since the last save; a command that changes nothing leaves it alone, which is how
         # the server knows whether there is anything to replicate.
         self.dirty = 0
         self.saved_changes = 0  # what was taken from `dirty` by saves
-        # The orders in which SCAN walks through dictionaries, by their identity: a cache.
+        # A cache of the SCAN indexes, by the id() of their dictionary.
         self.scan_indexes: dict[int, Any] = {}
         self.hits = 0
         self.misses = 0
         self.expired_keys = 0
         self.freed_aside = 0  # values that Redis would have freed in another thread
-        # Of the active expire cycle: the database to look at next, and what INFO tells of it.
+        # State of the active expire cycle: the next database, and its statistics for INFO.
         self.next_expiring = 0
         self.expired_stale_fraction = 0.0
         self.expired_time_cap_reached = 0
-        # Whether anybody is told what commands change: replicas, the append-only file.
+        # Whether changes are propagated to replicas or the append-only file.
         self.propagating = False
         # A replica never expires a key by itself: it waits for its master's DEL, and meanwhile
         # answers as if the key were gone.
         self.expires_by_itself = True
-        # Data are being loaded: nothing has expired before all of them are there.
+        # While data is being loaded, no key counts as expired.
         self.loading = False
         # While a master's stream is applied, a key is there until the master deletes it.
         self.obeys_master = False
-        # A replica that clients may write to: their commands must not find what has expired.
+        # On a writable replica, client writes must not see expired keys.
         self.is_writable_replica = False
-        # The keys that its clients have let expire, by database and key: no master deletes them.
+        # The (database, key) pairs given a TTL by a replica's own clients, which no master deletes.
         self.own_expiring: dict[tuple[int, bytes], None] = {}
-        # Told of a change: (database, event, key). Set by the server while somebody listens.
+        # Called with (database, event, key) on a change. The server registers them only while
+        # needed.
         self.observers: list[Callable[[Keyspace, bytes, bytes], None]] = []
-        # Told, as observers are, of changes that touch no watched key (`Keyspace.announce`).
+        # Like an observer, but for changes that do not affect watched keys (`Keyspace.announce`).
         self.on_event: Callable[[Keyspace, bytes, bytes], None] | None = None
-        # Told of a key removed because its time had come, so that a DEL can be sent on.
+        # Called when an expired key is removed, so that a DEL can be propagated.
         self.on_expired: Callable[[Keyspace, bytes], None] | None = None
-        # Told of a key that was looked for to be read, and is not there (keymiss).
+        # Called when a read finds no key (keymiss).
         self.on_missed: Callable[[Keyspace, bytes], None] | None = None
         # Whether this many more bytes fit under `maxmemory`.
         self.may_allocate: Callable[[int], bool] = lambda _size: True
         # Called before a database is cleared.
         self.before_clear: Callable[[], object] | None = None
-        # Told when all keys of a database, or of all of them, are deleted at once.
+        # Called when all keys of one or all databases are deleted at once.
         self.on_flushed: Callable[[], None] | None = None
-        # Told after that when FLUSHALL has done so.
+        # Called after `on_flushed`, for FLUSHALL only.
         self.on_emptied: Callable[[], None] | None = None
         # Keys that blocked clients wait for and that have just received data, in order.
         self.ready: dict[tuple[int, bytes], None] = {}
@@ -107,7 +108,7 @@ class Engine:
 
     @property
     def maxmemory_policy(self) -> str:
-        """The eviction policy, which decides what is kept of the uses of keys."""
+        """The eviction policy, which determines whether LRU or LFU data is tracked."""
         return self._maxmemory_policy
 
     @maxmemory_policy.setter
@@ -117,7 +118,7 @@ class Engine:
 
     @property
     def must_obey(self) -> bool:
-        """Whether the commands that run now ran elsewhere before, with another node's limits."""
+        """Whether commands come from a master or a load, so this node's limits do not apply."""
         return self.obeys_master or self.loading
 
     def saved(self, changes: int) -> None:
@@ -127,9 +128,9 @@ class Engine:
 
 
 class ToldValues(dict[bytes, Any]):
-    """The values of a database, telling of every key that is added.
+    """A database's values dictionary that calls `on_new` for every key added.
 
-    It costs time at every write, so a database has one only while somebody listens.
+    It slows down every write, so a database uses it only while there is a listener.
     """
 
     __slots__ = ("database", "on_new")
@@ -147,10 +148,10 @@ class ToldValues(dict[bytes, Any]):
 
 
 class Preserving(Protocol):
-    """Keeps what the data were (`snapshot.py`)."""
+    """A snapshot that saves values before they change (`snapshot.py`)."""
 
     def preserve(self, key: bytes, value: Any) -> None:
-        """A value that can be changed in place is about to be used."""
+        """Save a mutable value that a command is about to use."""
 
 
 class Keyspace:
@@ -179,7 +180,8 @@ class Keyspace:
         # Keys with an expiry that the active expire cycle has yet to look at in this round.
         self.to_sample: list[bytes] = []
         self.average_ttl_ms = 0
-        # The uses of each key (`uses.py`), and a copy of `Uses.counting` for the quick paths.
+        # Each key's LRU or LFU data (`access.py`), and a copy of `AccessTracker.is_lfu` for the
+        # fast paths.
         self.accessed: dict[bytes, int] = {}
         self.counting = False
         # Keys that may have changed since the ledger measured them, with the time of that use.
@@ -237,7 +239,7 @@ class Keyspace:
         return value
 
     def inspect(self, key: bytes) -> Any:
-        """`peek_read` without a word of a miss to anybody, as OBJECT looks (LOOKUP_NONOTIFY)."""
+        """Like `peek_read`, but without a keymiss event, as for OBJECT (LOOKUP_NONOTIFY)."""
         value = self.peek(key)
         if value is None:
             self.engine.misses += 1
@@ -246,7 +248,7 @@ class Keyspace:
         return value
 
     def missed(self, key: bytes) -> None:
-        """A command has looked for a key to read, and there is none."""
+        """Count a read miss and fire the keymiss callback."""
         engine = self.engine
         engine.misses += 1
         if engine.on_missed is not None:
@@ -298,7 +300,7 @@ class Keyspace:
         raise wrong_type()
 
     def keys(self) -> Iterator[bytes]:
-        """Every key whose time has not come, in insertion order."""
+        """Yield every unexpired key, in insertion order."""
         now = self.engine.now_ms()
         expires = self.expires
         return (key for key in self.values if expires.get(key, now) >= now)
@@ -310,11 +312,10 @@ class Keyspace:
     # -- writing -------------------------------------------------------------------------------
 
     def put(self, key: bytes, value: Any) -> None:
-        """Set a key to a value and forget its expiry, as SET does. Report with `changed`.
+        """Set a key to a value and clear its expiry, as SET does. Report with `changed`.
 
-        A key whose time has come is first removed as expired. Clients that wait for the key are
-        served if it is new. As in Redis they are not where it replaces another value, one of a
-        type they cannot use.
+        An expired key is removed first. Clients blocked on the key are served only if it is new. As
+        in Redis, they are not served if the value replaces one of a type that they cannot use.
         """
         is_new = self.lookup(key) is None
         self.signal_gone(key)
@@ -355,7 +356,7 @@ class Keyspace:
         return value
 
     def remove(self, key: bytes) -> bool:
-        """Delete a key; tell whether it was there. Report with `changed(key, b"del")`."""
+        """Delete a key and return whether it existed. Report with `changed(key, b"del")`."""
         self.expires.pop(key, None)
         self.signal_gone(key)
         if self.values.pop(key, None) is None:
@@ -380,14 +381,14 @@ class Keyspace:
             self.tell(key, event)
 
     def tell(self, key: bytes, event: bytes) -> None:
-        """Tell the observers of a change that is counted already."""
+        """Notify the observers of a change that is already counted."""
         for observer in self.engine.observers:
             observer(self, event, key)
 
     def announce(self, key: bytes, event: bytes, count: int = 1) -> None:
-        """Report a change that has an event but does not concern who watches the key.
+        """Report a change that has a keyspace event but does not trigger WATCH.
 
-        Redis does so for what happens to the groups of a stream.
+        Redis does this for changes to a stream's consumer groups.
         """
         engine = self.engine
         engine.dirty += count
@@ -404,7 +405,7 @@ class Keyspace:
             self.engine.ready[self.index, key] = None
 
     def signal_gone(self, key: bytes) -> None:
-        """A key is about to be removed or replaced: who reads a stream in a group is told so."""
+        """Wake the consumer group readers blocked on a stream about to be removed or replaced."""
         if key in self.awaited and type_names.get(type(self.values.get(key))) == b"stream":
             self.engine.ready[self.index, key] = None
 
@@ -450,7 +451,7 @@ class Keyspace:
                 database.signal_ready(key)
 
     def tell_new(self, on_new: Callable[[Keyspace, bytes], None] | None) -> None:
-        """Call this from now on with every key that is added; None for nobody."""
+        """Call `on_new` for every key added from now on; None removes the callback."""
         self.values = dict(self.values) if on_new is None else ToldValues(self, on_new)
 
     # -- expiry --------------------------------------------------------------------------------
@@ -462,9 +463,9 @@ class Keyspace:
             self.engine.own_expiring[self.index, key] = None
 
     def expire_if_due(self, key: bytes, *, to_write: bool = False) -> bool:
-        """Whether the key's time has come; it is removed then, except on a replica.
+        """Return whether the key has expired, and if so remove it, except on a replica.
 
-        A replica that clients may write to removes it as well where one is about to (`to_write`).
+        A writable replica also removes it if a client is about to write to it (`to_write`).
         """
         at = self.expires.get(key)
         engine = self.engine
@@ -477,7 +478,7 @@ class Keyspace:
         return True
 
     def remove_expired(self, key: bytes) -> None:
-        """Remove a key whose time has come, and tell everybody."""
+        """Remove an expired key and notify the observers and `on_expired`."""
         engine = self.engine
         self.remove(key)
         engine.expired_keys += 1

@@ -1,8 +1,8 @@
-"""Lists: LPUSH, LRANGE, LMOVE and their kin, as `src/t_list.c` of Redis 7.0 has them.
+"""List commands: LPUSH, LRANGE, LMOVE and others (`src/t_list.c` of Redis 7.0).
 
-The order in which a command looks at its arguments decides which error a client sees, so it is the
-same here. What waits for data (BLPOP and its kin) stands in `blocking_lists.py` and takes the steps
-that are shared from here: `pop_range`, `move`, `end_of`, `parse_pop_options`.
+The order in which a command checks its arguments determines which error a client sees, so it is the
+same here. The blocking commands are in `blocking_lists.py` and share `pop_range`, `move`,
+`parse_end` and `parse_pop_options` with this module.
 """
 
 from __future__ import annotations
@@ -207,7 +207,7 @@ def lmpop(c: Caller, args: list[bytes]) -> Reply:
 
 
 def pop_with_key(c: Caller, key: bytes, values: ListValue, count: int, *, left: bool) -> bytes:
-    """The reply of LMPOP: the key and what was taken from it, sent on as LPOP or RPOP."""
+    """Pop elements and return LMPOP's reply of key and elements; propagated as LPOP or RPOP."""
     taken = pop_range(c.db, key, values, count, left=left)
     c.rewrite(b"LPOP" if left else b"RPOP", key, b"%d" % len(taken))
     return array([bulk(key), bulks(taken)])
@@ -216,12 +216,12 @@ def pop_with_key(c: Caller, key: bytes, values: ListValue, count: int, *, left: 
 def parse_pop_options(
     args: list[bytes], at: int, ends: tuple[bytes, bytes] = ENDS
 ) -> tuple[list[bytes], bool, int]:
-    """Keys, whether from the first end, and count of LMPOP and the like, ZMPOP among them.
+    """Parse LMPOP-style arguments; return the keys, whether to use the first end, and the count.
 
     Args:
-        args: the request.
-        at: where numkeys stands in it.
-        ends: what the two ends are called.
+        args: The request.
+        at: The index of numkeys in the request.
+        ends: The names of the two ends, which differ for ZMPOP.
     """
     number = parse_ranged(args[at], 1, INT64_MAX, BAD_NUMKEYS)
     where = at + number + 1
@@ -282,7 +282,7 @@ def lrem(c: Caller, args: list[bytes]) -> Reply:
 
 
 def _remove(values: ListValue, element: bytes, most: int) -> int:
-    """Remove an element up to `most` times, from the head; return how often it was there."""
+    """Remove up to `limit` occurrences of an element from the head; return the number removed."""
     found = min(values.count(element), most)
     if found <= 1:
         if found:
@@ -354,10 +354,10 @@ def move(
 
 
 def end_of(text: bytes, ends: tuple[bytes, bytes] = ENDS) -> bool:
-    """Whether the first of two ends was asked for: LEFT, not RIGHT.
+    """Return whether the text names the first of two ends: LEFT rather than RIGHT.
 
     Raises:
-        CommandError: a syntax error for anything else.
+        CommandError: A syntax error for any other text.
     """
     where = text.lower()
     if where not in ends:
@@ -399,9 +399,9 @@ def lrange(c: Caller, args: list[bytes]) -> Reply:
 
 
 def clamp(start: int, stop: int, length: int) -> tuple[int, int]:
-    """The half-open range that an inclusive one with negative indexes means, within a length.
+    """Convert an inclusive range with negative indexes to a half-open one within `length`.
 
-    An empty range comes out as (length, length).
+    An empty range is returned as (length, length).
     """
     if start < 0:
         start = max(0, start + length)
@@ -453,16 +453,16 @@ def _parse_lpos(args: list[bytes]) -> tuple[int, int | None, int]:
         else:
             raise syntax_error()
     if rank == INT64_MIN:
-        # It has no opposite in 64 bits: Redis then takes every match for one late enough, and
-        # never finds that it has counted up to COUNT.
+        # This rank cannot be negated in 64 bits. Redis then accepts every match and never detects
+        # that it has reached COUNT.
         return -1, None if count is None else 0, most
     return rank, count, most
 
 
 def _places(values: ListValue, element: bytes, rank: int, wanted: int, most: int) -> list[int]:
-    """Where an element stands: from the rank-th match on, among the first `most` elements.
+    """Return an element's indexes from the rank-th match on, within the first `limit` elements.
 
-    A negative rank looks from the tail; the places are indexes from the head all the same.
+    A negative rank searches from the tail, but the indexes still count from the head.
     """
     looked_at = enumerate(islice(values if rank > 0 else reversed(values), most))
     matches = (place for place, value in looked_at if value == element)

@@ -75,7 +75,7 @@ def rounded(value: Fraction) -> LongDouble:
 
 
 def human(value: LongDouble) -> bytes:
-    """The text that Redis stores and answers: at most 17 decimals, no trailing zeros."""
+    """Format a value as Redis stores and returns it: at most 17 decimals, no trailing zeros."""
     if isinstance(value, float):
         return b"inf" if value > 0 else b"-inf"
     units = round(abs(value) * 10**17)

@@ -1,7 +1,7 @@
-"""MEMORY USAGE, and the memory that all databases of an engine take.
+"""MEMORY USAGE, and the total memory of an engine's databases.
 
-The figures are those Redis 7.0 would show for the same data (`footprint.py`). What Python takes for
-them is the business of the process figures of INFO.
+The figures are those that Redis 7.0 would show for the same data (`footprint.py`). Python's actual
+memory use appears only in the process figures of INFO.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from redislab.wire.resp import NULL, integer
 __all__ = ["MemoryMeter", "allocated", "key_bytes", "pieces"]
 
 DEFAULT_SAMPLES = 5
-STEP_KEYS = 1000  # measuring so many keys takes about a millisecond
+STEP_KEYS = 1000  # measuring this many keys takes about a millisecond
 
 
 @command("memory|usage")
@@ -58,7 +58,7 @@ class MemoryMeter:
         return total
 
     def catch_up(self, keys: int = STEP_KEYS) -> bool:
-        """Measure so many changed keys of each database; return whether there were any."""
+        """Measure up to `keys` changed keys per database; return whether there were any."""
         behind = [db for db in self._engine.databases if db.unsettled]
         for db in behind:
             # Deleted keys must not pile up, so no more stay unsettled than there are keys.
@@ -68,7 +68,7 @@ class MemoryMeter:
 
     @property
     def settled(self) -> int:
-        """The count as far as it has caught up."""
+        """The total as of the last measurement, which may lag behind recent changes."""
         return sum([db.ledger.total for db in self._engine.databases])
 
     @property
@@ -78,7 +78,7 @@ class MemoryMeter:
 
 
 def pieces(value: Any) -> int:
-    """Of how many allocations a value is made, about (`lazyfreeGetFreeEffort` in `lazyfree.c`)."""
+    """Estimate the number of allocations in a value (`lazyfreeGetFreeEffort` in `lazyfree.c`)."""
     kind = type(value)
     if kind is ListValue:
         return min(weigh(value, DEFAULT_SAMPLES) // LIST_NODE_BYTES + 1, len(value))

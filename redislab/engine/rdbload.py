@@ -1,6 +1,6 @@
-"""An RDB file into an engine (`rdbLoadRioWithLoadingCtx` in `src/rdb.c` of Redis 7.0).
+"""Load an RDB file into an engine (`rdbLoadRioWithLoadingCtx` in `src/rdb.c` of Redis 7.0).
 
-Nobody is told of the keys that come so: no keyspace events, no clients that wait for them.
+Loaded keys fire no keyspace events and wake no blocked clients.
 """
 
 from __future__ import annotations
@@ -22,26 +22,25 @@ assert not Type.STRING
 
 
 class RdbLoader:
-    """Reads a file that comes in pieces; how long one takes is decided by its size.
+    """An incremental RDB loader. The time that each `feed` takes depends on the chunk's size.
 
     Args:
-        engine: where the keys go; it may have others.
-        keep_expired: take keys whose time has come too, as a replica does, and the reader of an
-            append-only file; else they are left out.
-        replace: let a key of the file take the place of one with its name; else that is a fault.
-        checksum: verify the checksum (`rdbchecksum`).
-        on_library: is given the source of each library of functions; returns why it does not load,
-            or None. Without it they are kept in `libraries`.
-        on_aux: is told each fact about the file.
-        on_empty: is told each key whose value has no elements, which is left out.
-        on_expired: is told each key that is left out because its time has come.
+        engine: The engine to load into, which may already have keys.
+        keep_expired: Whether to load expired keys too, as a replica or an AOF load does.
+        replace: Whether a loaded key may replace an existing one; otherwise that is an error.
+        checksum: Whether to verify the checksum (`rdbchecksum`).
+        on_library: Called with each function library's source; returns the reason if it fails to
+            load, or None. Without it, the sources are collected in `libraries`.
+        on_aux: Called with each AUX field.
+        on_empty: Called with each key that is skipped because its collection is empty.
+        on_expired: Called with each key that is skipped because it has expired.
 
     Attributes:
-        parsers: what reads values that have come whole.
-        reader: tells how far it is, and what comes behind the end.
-        expired, empty_keys: how many keys were left out.
-        facts: the facts about the file.
-        libraries: sources of libraries of functions.
+        parsers: The parsers for completely buffered values.
+        reader: The underlying reader, which has the progress and the bytes after the end.
+        expired, empty_keys: The numbers of keys skipped.
+        aux_fields: The file's AUX fields.
+        libraries: The sources of the function libraries.
     """
 
     def __init__(
@@ -74,10 +73,10 @@ class RdbLoader:
         self.select(0)
 
     def feed(self, data: bytes) -> None:
-        """Read some more bytes.
+        """Load more bytes.
 
         Raises:
-            RdbError: they are damaged. What was read before stays in the engine.
+            RdbError: The data is corrupt. Keys loaded earlier stay in the engine.
         """
         if self._collector is None and not self.reader.done:
             self._collector = _CollectorPause()
@@ -90,25 +89,25 @@ class RdbLoader:
             self._collector = None
 
     def finish(self) -> None:
-        """No more bytes will come.
+        """Signal the end of the input.
 
         Raises:
-            RdbError: the file is not at its end.
+            RdbError: The file is truncated.
         """
         self._collector = None
         self.reader.finish()
 
     def forget(self) -> None:
-        """Whoever reads the file has given up: nothing more comes, and nobody minds.
+        """Abandon the load without an error, and resume garbage collection.
 
-        Without it the collector would rest for good: this and its reader know each other, and only
-        the collector could find out that nobody else does.
+        Otherwise the collector would stay off for good: the loader and its reader form a reference
+        cycle, which only the collector could free.
         """
         self._collector = None
 
     @property
     def loaded(self) -> int:
-        """How many keys were taken."""
+        """The number of keys loaded."""
         return self.reader.progress.keys - self.expired - self.empty_keys
 
     @property
@@ -118,16 +117,16 @@ class RdbLoader:
 
     @property
     def replication(self) -> tuple[str, int] | None:
-        """The replication id and offset that the data belong to, if the file tells them."""
+        """The replication ID and offset of the data, if the file has them."""
         name = self.facts.get(b"repl-id", b"")
         if len(name) != REPLICATION_ID_BYTES:
             return None
         return name.decode("latin-1"), leading_integer(self.facts.get(b"repl-offset", b"-1"))
 
-    # -- what the reader tells -------------------------------------------------------------------
+    # -- reader callbacks ------------------------------------------------------------------------
 
     def select(self, database: int) -> None:
-        """The keys that follow belong to this database."""
+        """Select the database for the keys that follow."""
         self._database = self.engine.databases[database]
 
     def key(
@@ -139,7 +138,7 @@ class RdbLoader:
         idle_s: int | None = None,
         frequency: int | None = None,
     ) -> None:
-        """A key with its value."""
+        """Add a key with its value, unless it has expired."""
         database = self._database
         if expires_ms is not None and self._oldest_ms is not None and expires_ms < self._oldest_ms:
             self.expired += 1
@@ -151,12 +150,12 @@ class RdbLoader:
             if not self._replace:
                 raise duplicated_key(key, database.index)
             database.remove(key)
-        if kind:  # no string
+        if kind:  # not a string
             value = decode(kind, value, self.engine.limits)
         if type(values) is dict:
             values[key] = value
         else:
-            dict.__setitem__(values, key, value)  # nobody is told that it is new
+            dict.__setitem__(values, key, value)  # bypass the new-key callback
         database.unsettled[key] = self.engine.lru_clock
         if expires_ms is not None:
             database.set_expiry(key, expires_ms)
@@ -164,7 +163,7 @@ class RdbLoader:
             self.engine.uses.restore(database, key, idle_s, frequency)
 
     def take(self, values: dict[bytes, Any], expires: dict[bytes, int]) -> bool:
-        """Many keys with our values; False if one of them is there already."""
+        """Add many keys with engine values; return False if any of them already exists."""
         database = self._database
         there = database.values
         if not there.keys().isdisjoint(values):
@@ -176,29 +175,29 @@ class RdbLoader:
                 self.expired += 1
                 if self._on_expired is not None:
                     self._on_expired(database, key)
-        dict.update(there, values)  # nobody is told that they are new
+        dict.update(there, values)  # bypass the new-key callback
         database.unsettled.update(dict.fromkeys(values, self.engine.lru_clock))
         for key, at_ms in expires.items():
             database.set_expiry(key, at_ms)
         return True
 
     def empty(self, key: bytes) -> None:
-        """A key whose value has no elements."""
+        """Count a key that is skipped because its collection is empty."""
         self.empty_keys += 1
         if self._on_empty is not None:
             self._on_empty(key)
 
     def aux(self, name: bytes, value: bytes) -> None:
-        """A fact about the file."""
+        """Record an AUX field."""
         self.facts[name.lower()] = value
         if self._on_aux is not None:
             self._on_aux(name, value)
 
     def resize(self, keys: int, expiring: int) -> None:
-        """How many keys follow: nothing has to be prepared for them here."""
+        """Ignore the key counts, because nothing needs to be preallocated."""
 
     def library(self, source: bytes) -> str | None:
-        """A library of functions."""
+        """Load or collect a function library; return the reason if it fails to load."""
         if self._on_library is not None:
             return self._on_library(source)
         self.libraries.append(source)
@@ -206,10 +205,10 @@ class RdbLoader:
 
 
 class _CollectorPause:
-    """Keeps Python from looking for garbage, until it is let go.
+    """A guard that disables Python's garbage collector for as long as it is referenced.
 
-    All that a load makes is kept, and nothing of it is garbage. Left alone, Python would look
-    through the data over and over while they grow: a quarter of the time of a load and more.
+    A load creates no garbage, but the collector would scan the growing data repeatedly, which takes
+    a quarter of the load time or more.
     """
 
     pauses = 0

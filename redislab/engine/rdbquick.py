@@ -1,9 +1,9 @@
-"""Small values of the common types, from the bytes of a file to ours in one go.
+"""The RDB loading fast path: parse small values of common types directly into engine values.
 
-What `rdbvalues.py` does in two steps with any value is done here in one, without a list of elements
-in between and with hardly a call, for what Redis writes by its defaults: most of any file. Each
-function raises `Short` where there is anything to it that it does not expect, be it damage: then
-the value is read again, with care.
+`rdbvalues.py` converts any value in two steps. This module does it in one, with no intermediate
+list and hardly any calls, for the encodings that Redis writes by default, which make up most of any
+file. Each function raises `NeedData` on anything unexpected, including corruption, and the value is
+then read again by the general parser.
 """
 
 from __future__ import annotations
@@ -31,10 +31,10 @@ from redislab.wire.rdb.strings import read_string, read_strings
 
 
 def parsers(limits: EncodingLimits) -> dict[int, Parse]:
-    """What reads a value of a type that has come whole, and makes ours of it.
+    """Return, for each RDB type, a parser from a completely buffered value to an engine value.
 
     Args:
-        limits: of the engine; looked at each time a value is read.
+        limits: The engine's encoding limits, which are consulted for each value.
     """
     return {
         **{kind: partial(_in_two_steps, kind, parse, limits) for kind, parse in WHOLE.items()},
@@ -51,7 +51,7 @@ def parsers(limits: EncodingLimits) -> dict[int, Parse]:
 def _in_two_steps(
     kind: int, parse: Parse, limits: EncodingLimits, data: bytes, at: int
 ) -> tuple[Any, int]:
-    """Any value."""
+    """Parse any value with the general parser, then convert it."""
     value, end = parse(data, at)
     if not value:
         raise Short(at, at)
@@ -150,12 +150,12 @@ def _list(data: bytes, at: int) -> tuple[ListValue, int]:
     return found, at
 
 
-# All that their __init__ does is done here.
+# The functions above skip __init__ and set all attributes themselves.
 _new_set, _new_hash, _new_sorted_set = SetValue.__new__, HashValue.__new__, SortedSetValue.__new__
 
 
 def _pairs(data: bytes, at: int) -> tuple[list[bytes], int]:
-    """The elements of a listpack, an even number of them, and not 0."""
+    """Parse a listpack that has an even, nonzero number of elements."""
     blob, end = read_string(data, at)
     words = packed.listpack(blob)
     if not words or len(words) & 1:

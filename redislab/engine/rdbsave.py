@@ -1,6 +1,6 @@
-"""A whole engine as an RDB file (`rdbSaveRio` and `rdbSaveDb` in `src/rdb.c` of Redis 7.0).
+"""Save a whole engine as an RDB file (`rdbSaveRio` and `rdbSaveDb` in `src/rdb.c`, Redis 7.0).
 
-The file has the data of the moment at which it was begun, however long it takes to write it.
+The file has the data of the moment at which the save began, however long it takes to write.
 """
 
 from __future__ import annotations
@@ -17,14 +17,14 @@ from redislab.wire.rdb.strings import LONG, long_string, writing
 
 
 class RdbImage:
-    """A file with the data of an engine as they are now.
+    """An RDB file of an engine's data at the time of construction, generated in chunks.
 
     Args:
-        engine: whose data.
-        facts: what the file says of itself and of its node, in this order (aux fields).
-        libraries: sources of the libraries of functions.
-        with_data: whether the keys are to be in it.
-        checksum: whether it ends with a checksum (`rdbchecksum`).
+        engine: The engine to save.
+        aux_fields: The AUX fields about the file and its node, in order.
+        libraries: The sources of the function libraries.
+        with_data: Whether to include the keys.
+        checksum: Whether to end with a checksum (`rdbchecksum`).
     """
 
     def __init__(
@@ -40,32 +40,32 @@ class RdbImage:
         self._facts = dict(facts)
         self._libraries = list(libraries)
         self._checksum = checksum
-        self._compress = engine.compress  # from the beginning to the end, as a fork has it
+        self._compress = engine.compress  # fixed for the whole save, as in a forked child
         self._write = writing(engine.compress)
         self._snapshot = Snapshot(engine) if with_data else None
 
     @property
     def keys_total(self) -> int:
-        """How many keys there are in it."""
+        """The number of keys in the file."""
         return self._snapshot.keys_total if self._snapshot is not None else 0
 
     @property
     def keys_done(self) -> int:
-        """How many of them have been written."""
+        """The number of keys written so far."""
         return self._snapshot.keys_done if self._snapshot is not None else 0
 
     @property
     def copied_bytes(self) -> int:
-        """About how much had to be kept aside for commands that used it meanwhile."""
+        """The approximate bytes copied because commands used values during the save."""
         return self._snapshot.copied_bytes if self._snapshot is not None else 0
 
     def __iter__(self) -> Iterator[bytes]:
-        """The bytes of the file, in chunks that take a millisecond or two; to be taken once."""
+        """Yield the file in chunks that take a millisecond or two each. Iterate only once."""
         yield from writer.in_chunks(self._pieces(), checksum=self._checksum)
         self.close()
 
     def close(self) -> None:
-        """Let go of the data. May be called again."""
+        """Release the snapshot. This is idempotent."""
         if self._snapshot is not None:
             self._snapshot.close()
 
@@ -87,7 +87,7 @@ class RdbImage:
         by_use = "lru" in policy or "lfu" in policy
         for key, value, expires_ms in part.entries():
             if by_use:
-                # As of now: what is remembered of a key's uses is no more than a hint.
+                # Use the current LRU or LFU data rather than the snapshot's; it is only a hint.
                 if "lru" in policy:
                     idle_s = uses.idle_ms(part.database, key) // 1000
                 else:
@@ -113,6 +113,6 @@ def rdb_chunks(
     with_data: bool = True,
     checksum: bool = True,
 ) -> Iterator[bytes]:
-    """The chunks of an `RdbImage`, which is taken at once."""
+    """Create an `RdbImage` immediately and return an iterator over its chunks."""
     image = RdbImage(engine, facts, libraries, with_data=with_data, checksum=checksum)
     return iter(image)

@@ -1,10 +1,10 @@
-"""Our values as RDB has them, and back.
+"""Convert engine values to and from RDB.
 
-A value is written in the encoding that it has (`rdbSaveObject` in `src/rdb.c` of Redis 7.0): a
-small set, hash or sorted set in one string, a list in one for each of its nodes. Which encoding it
-gets then, the node decides that loads it, by its own limits: what comes out of `decode` has the one
-that `rdbLoadObject` gives it. Redis looks at the number of elements in any case, at their size only
-where it puts the value together element by element.
+A value is written in its current encoding (`rdbSaveObject` in `src/rdb.c` of Redis 7.0): a small
+set, hash or sorted set as one string, and a list as one string per node. The loading node picks the
+new encoding by its own limits, and `decode` picks the same one as `rdbLoadObject`. Redis always
+checks the number of elements, but checks their size only when it builds the value element by
+element.
 """
 
 from __future__ import annotations
@@ -39,12 +39,12 @@ _SORTED_SETS_BY_COUNT = frozenset({Type.ZSET_ZIPLIST, Type.ZSET_LISTPACK})
 
 
 def encode(value: Any, write: WriteString, limits: EncodingLimits) -> tuple[int, Iterator[bytes]]:
-    """The RDB type of a value, and its bytes in pieces; do not change it before they are taken.
+    """Return a value's RDB type and its bytes in pieces; do not modify it until they are read.
 
     Args:
-        value: one of ours.
-        write: writes a string.
-        limits: those of its engine.
+        value: An engine value.
+        write: The string encoder.
+        limits: The engine's encoding limits.
     """
     kind = type(value)
     if kind is bytes or kind is bytearray:
@@ -69,7 +69,7 @@ def encode(value: Any, write: WriteString, limits: EncodingLimits) -> tuple[int,
 
 
 def decode(kind: int, value: Any, limits: EncodingLimits) -> Any:
-    """Our value of a type, made of what `redislab.wire.rdb.objects` has read."""
+    """Build an engine value from what `redislab.wire.rdb.objects` has read."""
     if type(value) is bytes:
         return value
     if type(value) is list:
@@ -155,7 +155,7 @@ def _encode_group(name: bytes, group: Group) -> GroupData:
 
 
 def _decode_stream(data: StreamData, *, counts_reads: bool) -> fake.Stream:
-    """A stream; before 7.0 its groups did not count what they have read."""
+    """Build a stream. Before 7.0, its groups had no entries-read count."""
     known = Counters(data.length, data.entries_added, data.first, data.last, data.max_deleted)
     nodes = [
         fake.Node(node.master, node.fields, node.last, len(node.entries), node.gone, node.size)

@@ -1,10 +1,10 @@
 """SCAN, HSCAN, SSCAN and ZSCAN (`scanGenericCommand` in `src/db.c` of Redis 7.0).
 
-What Redis promises of a full iteration, from cursor 0 back to cursor 0: every element that was
-there all the time is returned, however much others come and go, and the server keeps nothing for
-the client. Redis gets there by walking the buckets of its hash table in a clever order. Here
-elements are walked in the order of a checksum of their names, and the cursor is the checksum to go
-on from: it means the same whatever else has changed, and whoever asks.
+Redis guarantees that a full iteration, from cursor 0 back to cursor 0, returns every element that
+was present throughout, however many others come and go, without any per-client state on the server.
+It does so by walking its hash table's buckets in a special order. Here elements are walked in the
+order of a checksum of their names, and the cursor is the checksum to resume from, so it means the
+same for any client after any change.
 
 `scan_index.py` keeps the elements in that order.
 """
@@ -145,7 +145,7 @@ class _Options:
 
 
 def _prepare(c: Caller, args: list[bytes], kind: type) -> tuple[int, Any, _Options]:
-    """Cursor, value and options of HSCAN and its kin; without a key the options do not matter."""
+    """Return the cursor, value and options of HSCAN, SSCAN or ZSCAN; no key means no options."""
     cursor = _parse_cursor(args[2])
     value = c.db.lookup_read(args[1])
     if value is None:
@@ -179,5 +179,5 @@ def _listpack_format(score: float) -> bytes:
 
 
 def _general_format(score: float) -> bytes:
-    """A score as `%.17Lg` writes it: of a large sorted set Redis shows them in this form."""
+    """Format a score like `%.17Lg`, as Redis does for a large sorted set."""
     return b"%.17g" % score

@@ -1,13 +1,12 @@
-"""The keys of a dictionary in an order that lasts, for SCAN, and for drawing one at random.
+"""An index of a dictionary's keys in a stable order, for SCAN and for random sampling.
 
-A dictionary of Python can be walked from its beginning only. An `Index` holds its keys in buckets,
-by a checksum: a cursor is the checksum to go on from, which means the same whatever else has
-changed, and a key drawn from a random bucket takes no longer where there are many.
+A Python dictionary can only be iterated from the start. An `Index` holds its keys in buckets by
+checksum. A cursor is the checksum to resume from, which stays valid after any change, and drawing a
+key from a random bucket takes constant time.
 
-An index costs time to make, and memory, so there are few: they are a cache, kept by `index_of`. One
-is brought up to date from what Python and the engine know anyway: new keys stand at the end of a
-dictionary, and there cannot be more of them than changes were counted since. What has gone is found
-out when it is met.
+An index costs time and memory, so `index_of` caches only a few. It is updated from what Python and
+the engine already know: new keys are at the end of a dictionary, and there cannot be more of them
+than the changes counted since. Deleted keys are dropped when they are encountered.
 """
 
 from __future__ import annotations
@@ -20,21 +19,21 @@ from zlib import crc32
 from redislab.engine.keyspace import Engine
 
 INDEXES_KEPT = 16
-LARGE = 1024  # keys: to draw one of fewer, a list of them is made
+LARGE = 1024  # with fewer keys, random draws use a plain list
 KEYS_PER_BUCKET = 4
-LOOKS_PER_KEY = 10  # at so many buckets a step looks for each key it is to find
+LOOKS_PER_KEY = 10  # buckets that a step visits per requested key
 _CHECKSUM_BITS = 32
 
 Keys = dict[bytes, Any]
 
 
 def index_of(engine: Engine, keys: Keys, *, fresh: bool) -> Index:
-    """The index of a dictionary's keys.
+    """Return the index of a dictionary's keys, building or refreshing it as needed.
 
     Args:
-        engine: whose data it is.
-        keys: the dictionary.
-        fresh: whether the index has to know every key that is there now.
+        engine: The engine that owns the dictionary.
+        keys: The dictionary.
+        fresh: Whether the index must include every current key.
     """
     indexes: dict[int, Index] = engine.scan_indexes
     index = indexes.pop(id(keys), None)
@@ -51,7 +50,7 @@ def index_of(engine: Engine, keys: Keys, *, fresh: bool) -> Index:
 
 
 def draw(engine: Engine, keys: Keys, count: int) -> list[bytes]:
-    """Some keys at random, each of which may come more than once; there is at least one key."""
+    """Return `count` random keys of a nonempty dictionary, with possible repeats."""
     random = engine.random
     if len(keys) < LARGE:
         names = list(keys)
@@ -61,7 +60,7 @@ def draw(engine: Engine, keys: Keys, count: int) -> list[bytes]:
 
 
 def draw_distinct(engine: Engine, keys: Keys, count: int) -> list[bytes]:
-    """As many different keys at random, all of them if there are not more."""
+    """Return `count` distinct random keys, or all keys if there are no more than that."""
     if count >= len(keys):
         return list(keys)
     if len(keys) < LARGE or count > len(keys) // 3:
@@ -86,7 +85,7 @@ class Index:
         self._build(changes)
 
     def _build(self, changes: int) -> None:
-        """Make the buckets anew; there are as many as suit the number of keys."""
+        """Rebuild the buckets, sized for the current number of keys."""
         self._changes, self._count = changes, len(self.keys)
         bits = (len(self.keys) // KEYS_PER_BUCKET).bit_length()
         self._shift = shift = _CHECKSUM_BITS - bits
@@ -97,9 +96,9 @@ class Index:
         self._longest = max(map(len, buckets))
 
     def refresh(self, changes: int) -> None:
-        """Take over the keys that have come since."""
+        """Add the keys that were inserted since the last refresh."""
         new, count = changes - self._changes, len(self.keys)
-        is_unexplained = count - self._count > new  # somebody has filled it without counting
+        is_unexplained = count - self._count > new  # keys were added without counting changes
         is_crowded = count > 4 * KEYS_PER_BUCKET * len(self._buckets)
         is_sparse = len(self._buckets) > max(2 * count, 1)
         if new > count // 2 or is_unexplained or is_crowded or is_sparse:
@@ -113,10 +112,10 @@ class Index:
                 self._longest = max(self._longest, len(bucket))
 
     def step(self, cursor: int, count: int) -> tuple[int, list[bytes]]:
-        """The next keys from a cursor on, and the cursor after them, 0 at the end.
+        """Return the next keys from a cursor, and the next cursor, which is 0 at the end.
 
-        Keys with equal checksums are never parted, so it can be a few more than asked for. Where
-        many have gone it can be fewer, for only so many buckets are looked at.
+        Keys with equal checksums stay together, so there can be a few more than `count`. After many
+        deletions there can be fewer, because the number of buckets visited is limited.
         """
         found: list[bytes] = []
         first = cursor >> self._shift

@@ -1,6 +1,6 @@
-"""Sets: SADD, SPOP, SINTER and their kin, as `src/t_set.c` of Redis 7.0 has them.
+"""Set commands: SADD, SPOP, SINTER and others (`src/t_set.c` of Redis 7.0).
 
-SSCAN stands with the other scans.
+SSCAN is with the other scan commands.
 """
 
 from __future__ import annotations
@@ -105,7 +105,7 @@ def scard(c: Caller, args: list[bytes]) -> Reply:
 
 @command("spop")
 def spop(c: Caller, args: list[bytes]) -> Reply:
-    """SPOP key [count]: remove members at random; sent on as the SREM or DEL it came to."""
+    """SPOP key [count]: remove random members; propagated as SREM or DEL."""
     if len(args) != 2:
         return _pop_count(c, args)
     db, key = c.db, args[1]
@@ -258,7 +258,7 @@ def _collect(members: Iterable[bytes], limits: EncodingLimits) -> SetValue:
 
 
 def _store(c: Caller, key: bytes, members: Iterable[bytes], event: bytes) -> bytes:
-    """Set a key to what came out, or remove it if that is nothing."""
+    """Store the result at a key, or delete the key if the result is empty."""
     result = _collect(members, c.engine.limits)
     if result:
         c.db.put(key, result)

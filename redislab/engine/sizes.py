@@ -1,7 +1,7 @@
-"""What Redis 7.0 allocates for one string, list element or hash table.
+"""The bytes that Redis 7.0 allocates for one string, list element or hash table.
 
-The figures are those of a 64-bit machine with jemalloc. Collections add and subtract them as
-elements come and go (`values.py`), so the common lengths are looked up in tables.
+The figures are for a 64-bit machine with jemalloc. Collections add and subtract them as elements
+come and go (`values.py`), so the common lengths are looked up in tables.
 """
 
 from __future__ import annotations
@@ -29,14 +29,14 @@ def allocated(size: int) -> int:
 
 
 def table_bytes(entries: int) -> int:
-    """The buckets of a hash table."""
+    """Return the bytes of a hash table's buckets."""
     if entries > 4:
         return _POINTER << (entries - 1).bit_length()
     return 4 * _POINTER if entries else 0
 
 
 def sds_bytes(length: int) -> int:
-    """A separately allocated string: a header that grows with the length, and a zero byte."""
+    """Return the allocation for an SDS string: a length-dependent header, the data and a NUL."""
     header = 1 if length < 32 else 3 if length < 256 else 5 if length < 65536 else 9
     return allocated(header + length + 1)
 
@@ -51,7 +51,7 @@ def string_bytes(text: bytes | bytearray) -> int:
 
 
 def packed_bytes(text: bytes) -> int:
-    """An element of a listpack: its encoding, its bytes, and its length once more."""
+    """Return the bytes of a listpack element: its encoding, its data and its back length."""
     length = len(text)
     if length > _INTEGER_DIGITS:
         return length + (2 if length < 64 else 4 if length < 4096 else 8)
@@ -63,14 +63,14 @@ def packed_bytes(text: bytes) -> int:
 
 
 def score_bytes(score: float) -> int:
-    """A score in a listpack."""
+    """Return the bytes of a score in a listpack."""
     if score.is_integer() and (size := _packed_integer(int(score))):
         return size
     return len(b"%.17g" % score) + 2
 
 
 def element_bytes(text: bytes) -> int:
-    """An element of a list. A large one includes its share of the slack of its node."""
+    """Return the bytes of a list element. A large one includes its share of its node's slack."""
     length = len(text)
     if 0 < length < 64 and text[-1] > _NINE:  # the most frequent case, without another call
         return length + 2
@@ -88,7 +88,7 @@ def integer_width(text: bytes) -> int:
 
 
 def _packed_integer(number: int) -> int:
-    """An integer in a listpack; 0 if it doesn't fit into 64 bits."""
+    """Return the bytes of an integer in a listpack; 0 if it doesn't fit into 64 bits."""
     if 0 <= number < 128:
         return 2
     bits = _signed_bits(number)

@@ -1,11 +1,10 @@
-"""The data of an engine at one moment, to be written while commands go on changing them.
+"""Copy-on-write snapshots of an engine's data, which are saved while commands keep running.
 
-Redis forks for this. Here a snapshot begins as a copy of the dictionary of values, not of the
-values; when a key was to expire is put aside where that changes (`expires.py`). Plain strings never
-change. Any other value is copied when a command looks it up (`Keyspace.lookup`) for the first time
-since, because the command may change it in place; and when it is handed out for writing, because
-the writer may take its time. So the engine stops for a moment at the start, and later at most for
-the copy of one value, whose elements are not copied.
+Redis forks for this. Here a snapshot starts as a shallow copy of the dictionary of values, and a
+key's old expiry time is saved when it changes (`expires.py`). Plain strings are immutable. Any
+other value is copied the first time a command looks it up (`Keyspace.lookup`), because the command
+may change it in place, or when it is handed to the writer, because writing may take a while. So the
+engine pauses briefly at the start, and afterward at most for the shallow copy of one value.
 """
 
 from __future__ import annotations
@@ -18,15 +17,14 @@ from redislab.engine import fake
 from redislab.engine.keyspace import Engine, Keyspace
 from redislab.engine.values import HashValue, ListValue, SetValue, SortedSetValue
 
-# A snapshot of so many keys is worth keeping from the collector.
+# From this many keys on, a snapshot is worth hiding from the garbage collector.
 _ASIDE_KEYS = 10_000
 
 
 class SavedKey(NamedTuple):
-    """A key as it was.
+    """A key with its value and expiry at the time of the snapshot.
 
-    The value is one of ours, and nobody changes it; it is good for reading it from its beginning to
-    its end, and for nothing else.
+    The value is a private copy of an engine value, suitable only for reading from start to end.
     """
 
     key: bytes
@@ -38,8 +36,8 @@ class DatabaseSnapshot:
     """One database of a snapshot.
 
     Attributes:
-        database: the database; by now it may have other data.
-        keys, expiring: how many keys there were, and how many of them expire.
+        database: The live database, which may have changed since.
+        keys, expiring: The number of keys in the snapshot, and the number with an expiry.
     """
 
     __slots__ = ("_copied", "_expires", "_values", "database", "expiring", "keys")
@@ -52,17 +50,17 @@ class DatabaseSnapshot:
         self._copied = copied
 
     def preserve(self, key: bytes, value: Any) -> None:
-        """A value may be changed from now on: copy it, if it has yet to be written."""
+        """Copy a value that may be about to change, if it has not been written yet."""
         if value is not None and self._values.get(key) is value:
             self._values[key] = _Kept(frozen(value))
             self._copied.note(value)
 
     def entries(self) -> Iterator[SavedKey]:
-        """Every key, in the order in which they were added; to be taken once."""
+        """Yield every key in insertion order. Iterate only once."""
         values, expires = self._values, self._expires
         for key in values:
             value = values[key]
-            values[key] = None  # it needs no keeping any more
+            values[key] = None  # it no longer needs to be preserved
             value = value.value if type(value) is _Kept else frozen(value)
             yield SavedKey(key, value, expires.get(key))
             self._copied.keys_done += 1
@@ -70,12 +68,12 @@ class DatabaseSnapshot:
         self.close()
 
     def close(self) -> None:
-        """Let what changes go unheeded: there are no more entries. May be called again."""
+        """Stop tracking changes to expiry times. This is idempotent."""
         self._expires.close()
 
 
 class _Kept:
-    """A value that was copied before its turn."""
+    """A value that was copied before the writer reached it."""
 
     __slots__ = ("value",)
 
@@ -84,11 +82,11 @@ class _Kept:
 
 
 class Copied:
-    """What a snapshot has had to copy, and how far it is.
+    """A snapshot's progress and copy-on-write volume.
 
     Attributes:
-        keys_done: how many keys have been handed out.
-        size: about how much was copied because somebody wanted to use it, in bytes.
+        keys_done: The number of keys yielded so far.
+        size: The approximate bytes copied because commands used values.
     """
 
     __slots__ = ("keys_done", "size")
@@ -97,18 +95,18 @@ class Copied:
         self.keys_done = self.size = 0
 
     def note(self, value: Any) -> None:
-        """A value was copied: of its elements only the references are new."""
+        """Count a shallow copy of a value, in which only the element references are new."""
         self.size += len(value) * (1 if type(value) is bytearray else 8)
 
 
 class Snapshot:
-    """The data of an engine as they are now.
+    """A point-in-time view of an engine's data.
 
-    Let go of it with `close`: until then every value that is used for the first time is copied.
+    Release it with `close`. Until then, every mutable value is copied on its first use.
 
     Attributes:
-        databases: those that are not empty.
-        keys_total: how many keys there are in all.
+        databases: The snapshots of the nonempty databases.
+        keys_total: The total number of keys.
     """
 
     def __init__(self, engine: Engine) -> None:
@@ -126,16 +124,16 @@ class Snapshot:
 
     @property
     def keys_done(self) -> int:
-        """How many keys have been handed out."""
+        """The number of keys yielded so far."""
         return self._copied.keys_done
 
     @property
     def copied_bytes(self) -> int:
-        """About how much was copied because commands came to use it."""
+        """The approximate bytes copied because commands used values."""
         return self._copied.size
 
     def close(self) -> None:
-        """Let go of the data. May be called again."""
+        """Release the snapshot. This is idempotent."""
         self._aside.end()
         for part in self.databases:
             part.close()
@@ -149,12 +147,12 @@ class Snapshot:
 
 
 class _Aside:
-    """Keeps Python's collector from what there is now, until `end`.
+    """A guard that hides all current objects from the garbage collector until `end`.
 
-    The collector looks through new objects every now and then, and the long lists of a snapshot are
-    new: each time that would take as long as making them. Few keys are left to it: the end puts all
-    garbage among the oldest objects, uncounted, so in a process that takes many small snapshots the
-    collector would never look at those again.
+    The collector scans new objects periodically, and scanning a snapshot's large new containers
+    would take as long as creating them, every time. Small snapshots skip the freeze: unfreezing
+    moves all garbage to the oldest generation without counting it, so a process that takes many
+    small snapshots would never collect it.
     """
 
     count = 0
@@ -166,7 +164,7 @@ class _Aside:
             gc.freeze()
 
     def end(self) -> None:
-        """Leave everything to the collector again. May be called again."""
+        """Return all objects to the collector. This is idempotent."""
         if self._is_open:
             self._is_open = False
             _Aside.count -= 1
@@ -175,7 +173,7 @@ class _Aside:
 
 
 def frozen(value: Any) -> Any:
-    """A value that nobody changes; what is immutable is its own copy."""
+    """Return a private copy of a value, or the value itself if it is immutable."""
     kind = type(value)
     if kind is bytes:
         return value

@@ -88,8 +88,8 @@ def _sort(c: Caller, options: _Options, key: bytes) -> Reply:
         raise wrong_type()
     settled = c.in_script or options.store is not None
     if options.keeps_order and type(value) is SetValue and settled:
-        # A set has no order of its own; what is stored, or told to a script, must not depend on
-        # chance.
+        # A set has no defined order, but a stored result or one seen by a script must be
+        # deterministic.
         options.alpha, options.by = True, None
     if type(value) is SortedSetValue:
         value.unpack()  # Redis makes a skip list of it to walk along
@@ -127,7 +127,7 @@ def _selected(db: Keyspace, value: Any, options: _Options) -> list[bytes]:
 def _in_own_order(
     value: ListValue | SortedSetValue, start: int, stop: int, *, backwards: bool
 ) -> list[bytes]:
-    """A part of what has an order, counted from the end it begins with."""
+    """Return a slice of a list or sorted set in its own order, from the tail if `backwards`."""
     if start >= stop:
         return []
     if backwards:
@@ -151,7 +151,7 @@ def _ordered(db: Keyspace, value: Any, options: _Options) -> list[bytes]:
     else:
         weights = [_value_of(db, word, options.by) for word in words]
     backwards = options.descending
-    # What is shown is compared as C strings are, what is stored byte by byte.
+    # Replies are compared like C strings, and stored results byte by byte.
     text = _up_to_null if options.store is None else bytes
     if options.alpha and options.by is None:
         return sorted(words, key=text, reverse=backwards)
@@ -205,10 +205,10 @@ def _is_out_of_range(number: float, digits: bytes) -> bool:
 
 
 def _value_of(db: Keyspace, element: bytes, pattern: bytes) -> bytes | None:
-    """What a pattern of BY or GET means for an element (`lookupKeyByPattern`).
+    """Resolve a BY or GET pattern for an element (`lookupKeyByPattern`).
 
-    The element takes the place of the first `*`; `->field` at the end picks a field of a hash; `#`
-    is the element itself.
+    The element replaces the first `*`, a trailing `->field` selects a hash field, and `#` is the
+    element itself.
     """
     if pattern == b"#":
         return element

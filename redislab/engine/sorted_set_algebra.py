@@ -38,7 +38,7 @@ class Source:
 
 @dataclass(slots=True)
 class Request:
-    """What a command asks for."""
+    """The parsed arguments of a union, intersection or difference."""
 
     sources: list[Source]
     aggregate: Aggregate
@@ -154,7 +154,7 @@ _AGGREGATES: dict[bytes, Aggregate] = {b"sum": _sum, b"min": min, b"max": max}
 
 
 def _parse(c: Caller, args: list[bytes], name: str, at: int) -> Request:
-    """The request; `at` is where numkeys stands. The keys are looked up before the options."""
+    """Parse a request whose numkeys is at index `at`. Keys are looked up before the options."""
     number = parse_int(args[at])
     if number < 1:
         raise CommandError(f"ERR at least 1 input key is needed for '{name}' command")

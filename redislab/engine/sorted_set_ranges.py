@@ -1,8 +1,8 @@
-"""Ranges of sorted sets by rank, by score and by member: ZRANGE, ZCOUNT, ZREMRANGEBYSCORE and more.
+"""Sorted set ranges by rank, score and member: ZRANGE, ZCOUNT, ZREMRANGEBYSCORE and more.
 
-Every one of these commands asks for a slice of the members in order, forwards or backwards. A
-`Request` says which, `_slice` finds it by bisection, and the commands differ in what they do with
-it: answer it, count it, store it, remove it. Follows `src/t_zset.c` of Redis 7.0.
+Each of these commands selects a slice of the ordered members, forward or backward. A `Request`
+describes the slice and its `slicer` finds it by bisection; the commands then return, count, store
+or remove it. Follows `src/t_zset.c` of Redis 7.0.
 """
 
 from __future__ import annotations
@@ -118,7 +118,7 @@ def zremrangebylex(c: Caller, args: list[bytes]) -> Reply:
     return _remove(c, args[1], slicer, b"zremrangebylex")
 
 
-# -- what they do with a slice -------------------------------------------------------------------
+# -- operations on a slice -----------------------------------------------------------------------
 
 
 def _answer(c: Caller, key: bytes, request: Request) -> bytes:
@@ -188,7 +188,8 @@ def store(c: Caller, key: bytes, pairs: list[Scored], event: bytes, count: int =
     if pairs:
         limits = c.engine.limits
         result = SortedSetValue()
-        # Known before the first member comes: what is no listpack in the end keeps its -0 scores.
+        # Decide the encoding up front, so that a set that ends up as a skiplist keeps its -0
+        # scores.
         result.packed = len(pairs) <= limits.zset_max_listpack_entries and (
             max(len(member) for _, member in pairs) <= limits.zset_max_listpack_value
         )
@@ -312,13 +313,13 @@ class Bound:
     beyond: int = 0
 
     def is_passed(self, member: bytes) -> bool:
-        """Whether the member is not before this bound, seen as the lower one."""
+        """Return whether the member satisfies this bound as the lower end of a range."""
         if self.beyond:
             return self.beyond < 0
         return member > self.member if self.exclusive else member >= self.member
 
     def is_ahead(self, member: bytes) -> bool:
-        """Whether the member is not behind this bound, seen as the upper one."""
+        """Return whether the member satisfies this bound as the upper end of a range."""
         if self.beyond:
             return self.beyond > 0
         return member < self.member if self.exclusive else member <= self.member

@@ -1,8 +1,8 @@
-"""Sorted sets: ZADD, ZPOPMIN, ZSCORE and their kin, those that wait for data among them.
+"""Sorted set commands: ZADD, ZPOPMIN, ZSCORE and others, including the blocking pops.
 
-Ranges stand in `sorted_set_ranges.py`, unions and the like in `sorted_set_algebra.py`, ZSCAN with
-the other scans. Follows `src/t_zset.c` of Redis 7.0. Scored members are (score, member) pairs, in
-the order of the set.
+Ranges are in `sorted_set_ranges.py`, unions and the like in `sorted_set_algebra.py`, and ZSCAN is
+with the other scan commands. Follows `src/t_zset.c` of Redis 7.0. Scored members are (score,
+member) pairs, in the order of the set.
 """
 
 from __future__ import annotations
@@ -215,7 +215,7 @@ def bzpopmax(c: Caller, args: list[bytes]) -> Reply:
 
 
 def _take_one(*, lowest: bool) -> Take:
-    """What BZPOPMIN and BZPOPMAX do once there is a member: key, member, score, all in a row."""
+    """Return the pop step of BZPOPMIN and BZPOPMAX, which replies with key, member and score."""
 
     def take(c: Caller, key: bytes, members: SortedSetValue) -> bytes:
         ((score, member),) = _take(c.db, key, members, 1, lowest=lowest)
@@ -226,7 +226,7 @@ def _take_one(*, lowest: bool) -> Take:
 
 
 def _take_many(*, lowest: bool, count: int) -> Take:
-    """What ZMPOP and BZMPOP do with the first key that has members: key, and pairs as arrays."""
+    """Return the pop step of ZMPOP and BZMPOP, which replies with the key and an array of pairs."""
 
     def take(c: Caller, key: bytes, members: SortedSetValue) -> bytes:
         taken = _take(c.db, key, members, count, lowest=lowest)

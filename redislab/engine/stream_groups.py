@@ -1,7 +1,7 @@
-"""Consumer groups of streams: XGROUP, XACK, XPENDING, XCLAIM, XAUTOCLAIM (`src/t_stream.c`, 7.0).
+"""Consumer group commands: XGROUP, XACK, XPENDING, XCLAIM, XAUTOCLAIM (`src/t_stream.c`, 7.0).
 
-Arguments are read in the order Redis reads them, for that order decides which of two errors a
-client sees. What a group is stands in `groups.py`.
+Arguments are parsed in the same order as in Redis, because that determines which of two errors a
+client sees. The group state is in `groups.py`.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ from redislab.wire.resp import NULL, NULL_ARRAY, OK, ONE, ZERO, array, bulk, bul
 
 AUTOCLAIM_COUNT_DEFAULT = 100
 AUTOCLAIM_COUNT_MAX = (2**63 - 1) // 16
-AUTOCLAIM_LOOKS = 10  # XAUTOCLAIM looks at as many entries for each one it may claim
+AUTOCLAIM_LOOKS = 10  # entries that XAUTOCLAIM examines per entry it may claim
 
 _NO_KEY = (
     "ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use "
@@ -68,7 +68,7 @@ def xgroup_setid(c: Caller, args: list[bytes]) -> Reply:
 
 
 def _parse_place(args: list[bytes], *, makes: bool) -> tuple[bool, int | None]:
-    """MKSTREAM and ENTRIESREAD, which is None for -1, or where it is left out."""
+    """Parse MKSTREAM and ENTRIESREAD; the latter is None if it is -1 or omitted."""
     make = False
     entries_read: int | None = None
     at = 5
@@ -89,7 +89,7 @@ def _parse_place(args: list[bytes], *, makes: bool) -> tuple[bool, int | None]:
 
 
 def _place(text: bytes, stream: Stream | None, *, ends_too: bool = False) -> StreamId:
-    """Where a group is to begin: after an id, or with `$` after the last one."""
+    """Parse a group's last delivered ID; `$` means the stream's last ID."""
     if text.partition(b"\0")[0] == b"$":
         return stream_ids.LEAST if stream is None else fake.last_id(stream)
     return stream_ids.parse(text, ends_too=ends_too)
@@ -104,7 +104,7 @@ def _wrong_form(args: list[bytes]) -> CommandError:
 
 @command("xgroup|destroy")
 def xgroup_destroy(c: Caller, args: list[bytes]) -> Reply:
-    """XGROUP DESTROY key group: clients that wait for it are told."""
+    """XGROUP DESTROY key group: wakes the clients that are blocked on the group."""
     stream = c.db.typed(args[2], Stream)
     if stream is None:
         raise CommandError(_NO_KEY)
@@ -313,12 +313,12 @@ def xautoclaim(c: Caller, args: list[bytes]) -> Reply:
 
 
 class _Claim:
-    """A consumer's claim to entries that others have.
+    """The state of one XCLAIM or XAUTOCLAIM call.
 
     Attributes:
-        last_id: of LASTID; the least id if it is left out.
-        force: whether entries that nobody has are claimed as well.
-        just_ids: whether only ids are answered; deliveries are not counted then.
+        last_id: The LASTID option, or 0-0 if it is omitted.
+        force: Whether to also claim entries that are not pending.
+        just_ids: Whether to reply with IDs only, which also leaves delivery counts unchanged.
     """
 
     def __init__(
@@ -336,10 +336,10 @@ class _Claim:
         self.consumer: Consumer | None = None
 
     def parse(self, at: int) -> None:
-        """Read the options of XCLAIM.
+        """Parse the options of XCLAIM.
 
         Raises:
-            CommandError: one that is none, or whose value is.
+            CommandError: An option is unknown or its value is invalid.
         """
         args = self.args
         delivered_ms = -1
@@ -363,7 +363,7 @@ class _Claim:
                 else:
                     delivered_ms = self.now_ms - number if word == b"idle" else number
             at += 2
-        if 0 <= delivered_ms <= self.now_ms:  # a time that cannot be is taken for now
+        if 0 <= delivered_ms <= self.now_ms:  # a negative or future time means now
             self.delivered_ms = delivered_ms
 
     def is_idle(self, held: Pending) -> bool:
@@ -371,7 +371,7 @@ class _Claim:
         return not self.min_idle_ms or self.now_ms - held.delivered_ms >= self.min_idle_ms
 
     def take(self, entry: StreamId, held: Pending) -> bytes:
-        """Let the consumer have an entry that is in the stream; its reply."""
+        """Assign an existing entry to the consumer and return its reply."""
         c, key = self.c, self.args[1]
         if self.consumer is None:
             name = self.args[3]

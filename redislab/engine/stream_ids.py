@@ -26,12 +26,12 @@ def show(entry: StreamId) -> bytes:
 
 
 def parse(text: bytes, missing: int = 0, *, ends_too: bool = False) -> StreamId:
-    """An id `ms-seq`, or `ms`, whose number is then the one that is `missing`.
+    """Parse an ID `ms-seq`, or `ms` with `missing_seq` as its sequence number.
 
-    With `ends_too` also `-` and `+`, the least and the greatest one.
+    With `allow_min_max`, also accept `-` and `+`, the smallest and the greatest ID.
 
     Raises:
-        CommandError: it is none.
+        CommandError: The text is not a valid ID.
     """
     entry, number_given = _parse(text, missing, ends_too=ends_too, star=False)
     assert number_given
@@ -39,7 +39,7 @@ def parse(text: bytes, missing: int = 0, *, ends_too: bool = False) -> StreamId:
 
 
 def parse_new(text: bytes) -> tuple[StreamId, bool]:
-    """The id XADD asks for, and whether its number is given: of `ms-*` it is not, and 0."""
+    """Parse XADD's ID; return it and whether it has a sequence number (`ms-*` gives 0, False)."""
     return _parse(text, 0, ends_too=False, star=True)
 
 
@@ -53,13 +53,13 @@ def is_one(text: bytes) -> bool:
 
 
 def parse_bound(text: bytes, *, is_end: bool) -> StreamId:
-    """The end of an interval, as the id that it includes.
+    """Parse one end of an interval and return the inclusive ID.
 
-    `-` and `+` are the least and the greatest id, `(` excludes the id that follows, and an id
-    without a number stands for all of its millisecond.
+    `-` and `+` are the smallest and the greatest ID, `(` excludes the ID that follows, and an ID
+    without a sequence number covers its whole millisecond.
 
     Raises:
-        CommandError: it is no id, or excludes the last one there is.
+        CommandError: The text is not a valid ID, or it excludes the last possible one.
     """
     missing = PART_MAX if is_end else 0
     if text[:1] != b"(" or len(text) == 1:

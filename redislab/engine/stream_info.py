@@ -1,7 +1,7 @@
-"""XINFO: what a stream, its groups and their consumers look like inside (`src/t_stream.c`, 7.0).
+"""XINFO: inspect a stream, its groups and their consumers (`src/t_stream.c`, Redis 7.0).
 
-`radix-tree-nodes` is the one figure that is not Redis' own: the entries stand in a list here, not
-in a radix tree, and the number is what a tree of that many keys has at the least.
+`radix-tree-nodes` is the only figure that differs from Redis: entries are kept in a list here, so
+it is the minimum that a radix tree with that many keys would have.
 """
 
 from __future__ import annotations
@@ -51,7 +51,7 @@ def xinfo_stream(c: Caller, args: list[bytes]) -> Reply:
 
 
 def _full_count(args: list[bytes]) -> int | None:
-    """How many of everything FULL is to show, 0 for all; None without FULL."""
+    """Return the COUNT of the FULL option, 0 for all, or None without FULL."""
     options = args[3:]
     if not options:
         return None
@@ -130,7 +130,7 @@ def _optional(number: int | None, resp: int) -> bytes:
 
 
 def _place(known: Counters, group: Group, resp: int) -> list[tuple[str, bytes]]:
-    """How far a group has read."""
+    """Return the fields that show how far a group has read."""
     return [
         ("last-delivered-id", bulk(stream_ids.show(group.last_id))),
         ("entries-read", _optional(group.entries_read, resp)),

@@ -1,8 +1,8 @@
-"""XREAD and XREADGROUP: reading streams, and waiting for more (`src/t_stream.c` of Redis 7.0).
+"""XREAD and XREADGROUP: read streams, optionally blocking (`src/t_stream.c` of Redis 7.0).
 
-A reader names the id after which it wants to read. `$` is the last one there is now; `>`, of
-groups, whatever no consumer of the group has got yet. Any other id makes XREADGROUP a look at the
-consumer's own history.
+A reader gives the ID after which it wants to read. `$` is the current last ID, and `>`, for groups,
+means the entries not yet delivered to any consumer. With any other ID, XREADGROUP returns the
+consumer's own pending entries.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from redislab.engine.table import Block, Caller, Reply, command
 from redislab.wire.resp import NULL_ARRAY, array, bulk, map_
 
 BLOCKED_COUNT_DEFAULT = 1000  # entries that a client gets at once after it had to wait
-NEW = stream_ids.GREATEST  # in the place of an id: what `>` asks for
+NEW = stream_ids.GREATEST  # the pseudo-ID that stands for `>`
 
 _UNBALANCED = (
     "ERR Unbalanced XREAD list of streams: for each stream key an ID or '$' must be specified."
@@ -133,10 +133,10 @@ def _only_for_groups(grouped: bool, option: str) -> None:
 
 
 def _resolve(c: Caller, read: _Read, at: int) -> StreamId:
-    """The id to read after, `NEW` for `>`.
+    """Return the ID to read after, or `NEW` for `>`.
 
     Raises:
-        CommandError: there is no such group, or the id is none, or one for others.
+        CommandError: The group does not exist, or the ID is invalid or not allowed here.
     """
     key, text = read.keys[at], read.after[at]
     stream = c.db.typed_read(key, Stream)
@@ -162,7 +162,7 @@ def _resolve(c: Caller, read: _Read, at: int) -> StreamId:
 
 
 def _read(c: Caller, read: _Read, key: bytes, after: StreamId) -> bytes | None:
-    """The encoded entries that one stream has for a reader now; None if there is nothing to say."""
+    """Return one stream's encoded entries for a reader, or None if there is nothing to return."""
     stream = c.db.lookup_read(key)
     if stream is None:
         return None
@@ -201,7 +201,7 @@ def _serve(c: Caller, read: _Read, key: bytes, after: StreamId) -> bytes | None:
 
 
 def _consumer(c: Caller, read: _Read, key: bytes, group: Group) -> Consumer:
-    """The consumer that reads, who joins the group with its first reading."""
+    """Return the reading consumer, creating it on its first read."""
     assert read.group is not None
     consumer = group.consumers.get(read.consumer)
     if consumer is None:
@@ -222,7 +222,7 @@ def add_consumer(c: Caller, key: bytes, group: Group, name: bytes) -> Consumer:
 def _deliver(
     c: Caller, read: _Read, key: bytes, stream: Stream, group: Group, consumer: Consumer
 ) -> bytes:
-    """Hand out entries that nobody in the group has got yet."""
+    """Deliver the entries that no consumer of the group has received yet."""
     assert read.group is not None
     now_ms = c.engine.now_ms()
     entries = fake.entries(stream, stream_ids.following(group.last_id), count=read.count)
@@ -234,7 +234,7 @@ def _deliver(
         pending = group.pending.get(entry)
         if pending is None:
             pending = Pending(None, now_ms)
-        else:  # after XGROUP SETID somebody may have it already
+        else:  # after XGROUP SETID it may be pending already
             pending.delivered_ms, pending.times = now_ms, 1
         group.give(entry, pending, consumer)
         send_on(c, key, read.group, group, entry, pending)
@@ -244,7 +244,7 @@ def _deliver(
 
 
 def _history(c: Caller, stream: Stream, consumer: Consumer, first: StreamId, count: int) -> bytes:
-    """What a consumer has got and not acknowledged; the fields of a deleted entry are null."""
+    """Return a consumer's pending entries; the fields of a deleted entry are null."""
     now_ms = c.engine.now_ms()
     parts: list[bytes] = []
     for entry in consumer.pending.irange(first):
@@ -261,13 +261,13 @@ def _history(c: Caller, stream: Stream, consumer: Consumer, first: StreamId, cou
     return array(parts)
 
 
-# -- what replicas are sent ------------------------------------------------------------------------
+# -- propagation -----------------------------------------------------------------------------------
 
 
 def send_on(
     c: Caller, key: bytes, name: bytes, group: Group, entry: StreamId, pending: Pending
 ) -> None:
-    """Send on who has an entry now, as an XCLAIM that comes to just that."""
+    """Propagate an entry's current owner as an equivalent XCLAIM."""
     if not c.engine.propagating:
         return
     assert pending.consumer is not None
@@ -277,7 +277,7 @@ def send_on(
 
 
 def send_on_place(c: Caller, key: bytes, name: bytes, group: Group) -> None:
-    """Send on how far a group has read."""
+    """Propagate a group's last delivered ID as XGROUP SETID."""
     read = -1 if group.entries_read is None else group.entries_read
     words = [b"XGROUP", b"SETID", key, name, stream_ids.show(group.last_id)]
     c.rewrite(*words, b"ENTRIESREAD", b"%d" % read)

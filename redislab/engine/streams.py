@@ -1,8 +1,8 @@
-"""Streams: XADD, XRANGE, XTRIM and their kin (`src/t_stream.c` of Redis 7.0).
+"""Stream commands: XADD, XRANGE, XTRIM and others (`src/t_stream.c` of Redis 7.0).
 
-Reading, and waiting for more, stands in `stream_reads.py`, consumer groups in `stream_groups.py`,
-XINFO in `stream_info.py`. The order in which a command looks at its arguments decides which error a
-client sees, so it is the same here.
+XREAD is in `stream_reads.py`, consumer groups in `stream_groups.py`, and XINFO in `stream_info.py`.
+The order in which a command checks its arguments determines which error a client sees, so it is the
+same here.
 """
 
 from __future__ import annotations
@@ -95,12 +95,12 @@ def xtrim(c: Caller, args: list[bytes]) -> Reply:
 
 
 class _Options:
-    """What XADD and XTRIM say about trimming, and XADD about the id.
+    """The trimming options of XADD and XTRIM, and XADD's ID.
 
     Attributes:
-        id: the id asked for; None for `*`.
-        number_given: whether its number is; it is not in `ms-*`.
-        end: where the id stands in the request.
+        id: The requested ID, or None for `*`.
+        number_given: Whether the ID has a sequence number, which `ms-*` does not.
+        end: The index of the ID in the request.
     """
 
     def __init__(self, c: Caller, args: list[bytes], *, adds: bool) -> None:
@@ -153,7 +153,7 @@ class _Options:
 
     @property
     def trims(self) -> bool:
-        """Whether there is anything about trimming."""
+        """Whether MAXLEN or MINID was given."""
         return self.length is not None or self.least is not None
 
     def _read_threshold(self, args: list[bytes], at: int, word: bytes) -> int:
@@ -180,7 +180,7 @@ class _Options:
         return fake.trim(stream, self.length, self.least, self._limit, exactly=self._is_exact)
 
     def exact_request(self, args: list[bytes], stream: Stream) -> list[bytes]:
-        """The request, saying exactly what an approximate trimming has come to."""
+        """Return the request with an approximate trim rewritten as the equivalent exact one."""
         words = list(args)
         if not self._is_exact:
             words[self._threshold_at - 1] = b"="
@@ -293,7 +293,7 @@ def encode_entry(entry: fake.Entry) -> bytes:
 
 
 def counters(stream: Stream) -> Counters:
-    """What a stream knows of its entries."""
+    """Return a stream's counters and boundary IDs."""
     return Counters(
         length=len(stream),
         added=fake.entries_added(stream),

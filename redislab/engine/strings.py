@@ -1,11 +1,10 @@
-"""Strings: SET, GET, INCR and their kin, as `src/t_string.c` of Redis 7.0 has them.
+"""String commands: SET, GET, INCR and others (`src/t_string.c` of Redis 7.0).
 
-A string is `bytes`. A command that changes one in place (APPEND, SETRANGE, SETBIT) makes it a
-`bytearray` first, which is where Redis goes over to its `raw` encoding; `writable_string` does that
-for all of them.
+A string is `bytes`. A command that changes one in place (APPEND, SETRANGE, SETBIT) first makes it a
+`bytearray` with `writable_string`, at the point where Redis switches to its `raw` encoding.
 
-GET, SET, INCR and MSET are what benchmarks measure: they have quick paths, and nothing else happens
-on those. LCS, long as it is, stands in `lcs.py`.
+Benchmarks measure GET, SET, INCR and MSET, so those have minimal fast paths. LCS is long and has
+its own module, `lcs.py`.
 """
 
 from __future__ import annotations
@@ -394,7 +393,7 @@ def _set_with_options(c: Caller, args: list[bytes]) -> Reply:
     if options.condition:
         found = not db.expire_if_due(key, to_write=True) and key in db.values
         if found == (options.condition == b"nx"):
-            db.lookup(key)  # the one use of the key, which `_overwrite` is otherwise
+            db.lookup(key)  # count the access that `_overwrite` would have counted
             return reply if options.get else NULL[c.resp]
     if at_ms is not None:
         _set_and_expire(c, key, args[2], at_ms)
@@ -419,7 +418,7 @@ def _set_and_expire(c: Caller, key: bytes, value: bytes, at_ms: int) -> Reply:
 def _overwrite(c: Caller, key: bytes, value: bytes, *, keep_ttl: bool = False) -> None:
     """Set a key whatever it held, as Redis' `setKey` does."""
     db = c.db
-    db.lookup(key)  # a key whose time has come is first removed as expired
+    db.lookup(key)  # removes the key first if it has expired
     db.signal_gone(key)
     db.values[key] = value
     if not keep_ttl:

@@ -39,14 +39,14 @@ class Caller:
     rewritten: list[list[bytes]] | None
 
     def rewrite(self, *argv: bytes) -> None:
-        """Send this command on in place of the request; more than one call adds commands."""
+        """Propagate this command instead of the request; further calls add more commands."""
         if self.engine.propagating:
             if self.rewritten is None:
                 self.rewritten = []
             self.rewritten.append(list(argv))
 
     def rewrite_nothing(self) -> None:
-        """Send nothing on, though data changed."""
+        """Propagate nothing, even though data changed."""
         if self.engine.propagating:
             self.rewritten = []
 
@@ -56,15 +56,15 @@ class Block:
     """The reply of a command that has to wait for one of its keys.
 
     Attributes:
-        keys: what it waits for, in order of preference.
-        timeout_s: how long, in seconds; 0 means without end.
-        serve: called as `serve(client, key)` when a key has received data. It returns the encoded
-            reply, or None if there was nothing for it after all and the wait goes on. The key has
-            been looked up once for all who wait for it, so `peek` gives a value to change.
-        on_timeout: the encoded reply when the time is over.
-        unblocked_by_deletion: whether a deleted or retyped key also wakes it (XREADGROUP).
-        spent_s: how long the command took until it had to wait, in seconds.
-        is_done: the command has run, and only its reply waits for a node that sleeps.
+        keys: The keys to wait for, in order of preference.
+        timeout_s: The timeout in seconds; 0 means forever.
+        serve: Called as `serve(client, key)` when a key has received data. It returns the encoded
+            reply, or None to keep waiting. The key has already been looked up once for all waiting
+            clients, so the value from `peek` may be modified.
+        on_timeout: The encoded reply on a timeout.
+        unblocked_by_deletion: Whether a deleted or retyped key also wakes the client (XREADGROUP).
+        spent_s: The seconds that the command ran before it blocked.
+        is_done: Whether the command has run and only its reply is waiting for a sleeping node.
     """
 
     keys: Sequence[bytes]

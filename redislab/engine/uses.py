@@ -1,10 +1,10 @@
-"""When each key was last used, and how often: what eviction, OBJECT IDLETIME and FREQ go by.
+"""LRU and LFU tracking of key accesses, for eviction and for OBJECT IDLETIME and FREQ.
 
 Redis keeps 24 bits with every value (`src/evict.c`, `updateLFU` in `src/db.c` of Redis 7.0). Under
-an LFU policy they hold a counter that grows with the logarithm of the uses and decays with the
-minutes, and the minute of its last update. Under any other policy they hold the time of the last
-use. Here that number is in `Keyspace.accessed`. A write only notes its time in
-`Keyspace.unsettled`, from where `Ledger.settle` carries it over.
+an LFU policy they hold a logarithmic access counter, which decays over time, and the minute of its
+last update. Under any other policy they hold the time of the last access. Here that number is in
+`Keyspace.accessed`. A write only records its time in `Keyspace.unsettled`, and `Ledger.settle`
+carries it over.
 """
 
 from __future__ import annotations
@@ -21,13 +21,13 @@ _IDLE_MAX_S = 2**24 - 1  # LRU_CLOCK_MAX
 
 
 class Uses:
-    """The uses of the keys of one engine.
+    """The LRU or LFU bookkeeping for the keys of one engine.
 
     Attributes:
-        counting: whether uses are counted (LFU). A key's number is then 256 times the minute of
-            the last update, plus the counter. Otherwise it is the time of the last use.
-        log_factor: how much harder each step of the counter is than the one before.
-        decay_minutes: after how many minutes a counter goes down by one; 0 for never.
+        is_lfu: Whether accesses are counted. A key's number is then 256 times the minute of the
+            last update, plus the counter. Otherwise it is the time of the last access.
+        log_factor: How much harder each counter increment gets (`lfu-log-factor`).
+        decay_minutes: The minutes after which a counter drops by one; 0 for never.
     """
 
     def __init__(self, engine: Engine) -> None:
@@ -43,7 +43,7 @@ class Uses:
         engine.lru_clock = engine.now_ms()
 
     def switch(self, *, counting: bool) -> None:
-        """Count uses, or keep the time of the last one. After a change, all keys start as new."""
+        """Switch between LFU and LRU. After a change, all keys start as new."""
         if counting != self.counting:
             self.counting = counting
             fresh = self.of_new_key(self._engine.lru_clock)
@@ -52,7 +52,7 @@ class Uses:
                 database.counting = counting
 
     def of_new_key(self, at_ms: int) -> int:
-        """The number of a key that was created at this time."""
+        """Return the LRU or LFU number of a key created at this time."""
         return _minute(at_ms) << 8 | NEW_KEY_FREQUENCY if self.counting else at_ms
 
     def count(self, database: Keyspace, key: bytes) -> None:
@@ -66,9 +66,9 @@ class Uses:
         database.accessed[key] = _minute(engine.lru_clock) << 8 | counter
 
     def idle_ms(self, database: Keyspace, key: bytes) -> int:
-        """For how long a key has not been used; 0 while uses are counted.
+        """Return a key's idle time, or 0 under LFU.
 
-        As in Redis the clock shows whole seconds, so keys used within one second are equally old.
+        As in Redis, the clock has whole seconds, so keys used within one second are equally old.
         """
         last = max(database.accessed.get(key, 0), database.unsettled.get(key, 0))
         if self.counting or not last:
@@ -76,7 +76,7 @@ class Uses:
         return 1000 * max(self._engine.lru_clock // 1000 - last // 1000, 0)
 
     def frequency(self, database: Keyspace, key: bytes) -> int:
-        """The counter of a key, from 0 to 255, less one for every `decay_minutes` of rest."""
+        """Return a key's LFU counter (0 to 255), minus one for every idle `decay_minutes`."""
         if not self.counting:
             return NEW_KEY_FREQUENCY
         now = self._engine.lru_clock
@@ -92,7 +92,7 @@ class Uses:
     def restore(
         self, database: Keyspace, key: bytes, idle_s: int | None, frequency: int | None
     ) -> None:
-        """Apply what RESTORE or a file says about a key's uses (`objectSetLRUOrLFU`)."""
+        """Apply the idle time or frequency from RESTORE or an RDB file (`objectSetLRUOrLFU`)."""
         now = self._engine.lru_clock
         if self.counting and frequency is not None:
             database.accessed[key] = _minute(now) << 8 | frequency
@@ -101,7 +101,7 @@ class Uses:
             database.accessed[key] = database.unsettled[key] = used_ms
 
     def move(self, source: Keyspace, key: bytes, target: Keyspace, new_key: bytes) -> None:
-        """Let a value that was just looked up keep its uses under another key."""
+        """Carry a just looked-up key's LRU or LFU data over to its new name."""
         if key in source.accessed:
             target.accessed[new_key] = source.accessed[key]
 

@@ -120,11 +120,11 @@ class HashValue(dict[bytes, bytes]):
 
 
 class SetValue:
-    """A set with a random choice in constant time.
+    """A set that supports choosing a random member in constant time.
 
-    The members stand in a list, and a dictionary tells where: removing one moves the last member
-    into its place. They are iterated over in that order, those of an intset by value as in Redis.
-    The weight of an intset is the width of one member.
+    The members are in a list, and a dictionary holds their indexes; removing one moves the last
+    member into its place. Iteration follows that order, except that an intset is sorted by value as
+    in Redis. The weight of an intset is the width of one member.
     """
 
     __slots__ = ("integers", "members", "places", "weight")
@@ -149,7 +149,7 @@ class SetValue:
         return map(integer_width if self.integers else string_bytes, self.members)
 
     def add(self, member: bytes, limits: EncodingLimits) -> bool:
-        """Add a member; tell whether it was new."""
+        """Add a member; return whether it was new."""
         places = self.places
         if member in places:
             return False
@@ -164,7 +164,7 @@ class SetValue:
         return True
 
     def discard(self, member: bytes) -> bool:
-        """Remove a member; tell whether it was there."""
+        """Remove a member; return whether it was there."""
         place = self.places.pop(member, None)
         if place is None:
             return False
@@ -181,7 +181,7 @@ class SetValue:
         return self.members[int(random.random() * len(self.members))]
 
     def copy(self) -> SetValue:
-        """An equal set of its own."""
+        """Return an independent copy of the set."""
         twin = SetValue()
         twin.members = self.members.copy()
         twin.places = self.places.copy()
@@ -192,8 +192,8 @@ class SetValue:
 class SortedSetValue:
     """A sorted set: a dictionary from member to score, and the pairs in order.
 
-    Equal scores, 0 and -0 among them, are ordered by member. There is no NaN among the scores.
-    Where `order` is left out, it is made when somebody asks for it: so a small one is loaded.
+    Equal scores, including 0 and -0, are ordered by member. No score is NaN. If `order` is unset,
+    as it is for a small set loaded from RDB, it is built on first access.
     """
 
     __slots__ = ("order", "packed", "scores", "weight")
@@ -204,7 +204,7 @@ class SortedSetValue:
         self.packed = True
         self.weight = UNWEIGHED
 
-    if not TYPE_CHECKING:  # who checks types shall find misspelled names
+    if not TYPE_CHECKING:  # hidden from type checkers, so that they still catch misspelled names
 
         def __getattr__(self, name: str) -> Any:
             if name != "order":
@@ -234,7 +234,7 @@ class SortedSetValue:
             self.packed, self.weight = False, UNWEIGHED
 
     def put(self, member: bytes, score: float, limits: EncodingLimits) -> bool:
-        """Set a member's score; tell whether the member was new."""
+        """Set a member's score; return whether the member was new."""
         scores, order = self.scores, self.order
         before = scores.get(member)
         if (
@@ -261,7 +261,7 @@ class SortedSetValue:
         return before is None
 
     def discard(self, member: bytes) -> bool:
-        """Remove a member; tell whether it was there."""
+        """Remove a member; return whether it was there."""
         order = self.order
         score = self.scores.pop(member, None)
         if score is None:
@@ -276,7 +276,7 @@ class SortedSetValue:
         self.weight -= self._weight_of(member, score) if self.packed else string_bytes(member)
 
     def copy(self) -> SortedSetValue:
-        """An equal sorted set of its own."""
+        """Return an independent copy of the sorted set."""
         twin = SortedSetValue()
         twin.scores = self.scores.copy()
         twin.order = self.order.copy()

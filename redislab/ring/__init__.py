@@ -1,15 +1,15 @@
-"""Dividing keys among servers: a ring to think with, and the placements of nutcracker (twemproxy).
+"""Key sharding: consistent hashing and the key placement of nutcracker (twemproxy).
 
-In reading order: `hashes.py` has nutcracker's twelve hashes; `distributions.py` goes from a hash to
-a server, by ketama's continuum or modula's slots; `servers.py` says what of a server is hashed, and
-`placement.py` puts these together: the server that nutcracker sends a key to. `remembered.py` keeps
-what was found for keys that come often; `vectors.py` does the same for many keys at once, with
-numpy where it is installed.
+In reading order: `hashes.py` has nutcracker's twelve hash functions; `distributions.py` maps a hash
+to a server, using ketama's continuum or modula's slots; `servers.py` defines the label that is
+hashed for a server; and `placement.py` combines them to find the server that nutcracker sends a key
+to. `cache.py` caches the results for frequent keys. `vectors.py` places many keys at once, using
+numpy if it is installed.
 
-`sharding.py` is the interface for notebooks, which does not know of nutcracker: named nodes, owners
-of keys, what a change moves. `ring.py` is consistent hashing, `others.py` what it is compared with,
-and `measures.py` has the four measures of the paper that named it. `proxy/` is a proxy that places
-keys like this.
+`sharding.py` is the interface for notebooks and is independent of nutcracker: named nodes, key
+owners, and the keys that a change moves. `ring.py` implements consistent hashing, `alternatives.py`
+the schemes that it is compared with, and `measures.py` the four measures from the paper that
+introduced it. `proxy/` is a proxy that uses this placement.
 
     from redislab.ring import Ring
 

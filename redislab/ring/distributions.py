@@ -1,11 +1,11 @@
-"""From a hash to a server: the continuum of ketama, the slots of modula.
+"""Map a hash to a server with the ketama continuum or modula slots.
 
-A continuum is a circle of 2**32 places with a server's points on it; a hash belongs to the first
-point that is not before it, and past the last point to the first. Its table is built once and
-searched by halving. Who has how many points follows the weights; ketama computes that in C's
-float, whose rounding is part of the format: a weight of 10 among others may have 4 points fewer
-than exact arithmetic gives it. Follows `src/hashkit/nc_ketama.c` and `nc_modula.c` of twemproxy
-0.5.0.
+A continuum is a circle of 2**32 positions that holds the servers' points. A hash belongs to the
+first point at or after it, wrapping around after the last point. The table is built once and
+searched with binary search. A server's point count follows its weight. Ketama computes the count
+with C floats, so their rounding is part of the format: a server of weight 10 among others may get 4
+fewer points than exact arithmetic would give it. Follows `src/hashkit/nc_ketama.c` and
+`nc_modula.c` of twemproxy 0.5.0.
 """
 
 from __future__ import annotations
@@ -22,51 +22,51 @@ from redislab.ring import vectors
 DISTRIBUTIONS = ("ketama", "modula", "random")
 DEFAULT_DISTRIBUTION = "ketama"
 CIRCLE = 2**32
-# An MD5 is cut into so many points.
+# Each MD5 digest yields this many points.
 POINTS_PER_HASH = 4
 POINTS_PER_SERVER = 160
-# "label-number" is cut to so many bytes before it is hashed.
+# "label-number" is truncated to this many bytes before it is hashed.
 HASHED_LABEL_MAX = 272
 
-# Owners have their number in so many bits below the place of a point while points are sorted.
+# A point is packed into one integer: its position, then the owner index in this many low bits.
 OWNER_BITS = 28
 OWNER_MASK = (1 << OWNER_BITS) - 1
-# The circle is cut into so many arcs, 256: the first 8 of 32 bits are the number of the arc.
+# The circle is split into 256 arcs: the top 8 of a hash's 32 bits select the arc.
 ARC_SHIFT = 24
 
 _FLOAT = struct.Struct("f")
 
 
 class Table(Protocol):
-    """What tells whose a hash is: owners are numbers."""
+    """A lookup table from hash values to owner indexes."""
 
     def owner(self, value: int) -> int:
-        """Whose a hash is."""
+        """Return the index of the owner of a hash."""
         ...
 
     def owners_of(self, values: Sequence[int]) -> Sequence[int]:
-        """Whose many hashes are, as `vectors.hashes_of` gives them: an array or a list."""
+        """Return the owners of many hashes (from `vectors.hashes_of`) as an array or a list."""
         ...
 
 
 class Continuum:
-    """The points of some owners on the circle, a `Table`.
+    """The ketama continuum: an `OwnerTable` of points on a circle.
 
     Args:
-        points: for each owner, which is a number below 2**28, the places of its points.
+        points: Pairs of an owner index (below 2**28) and the positions of that owner's points.
     """
 
     __slots__ = ("_arcs", "_circle", "_points")
 
     def __init__(self, points: Iterable[tuple[int, Iterable[int]]]) -> None:
-        # Place and owner in one number sort fast, and of equal places the first owner wins, as
-        # with the original's sort.
+        # Packing position and owner into one integer makes sorting fast. For equal positions the
+        # first owner wins, as with twemproxy's sort.
         self._points = [place << OWNER_BITS | owner for owner, places in points for place in places]
         self._points.sort()
-        # Once more the first, at the end of the circle, where a hash beyond all points belongs.
+        # Repeat the first point at the end of the circle, for hashes beyond the last point.
         self._points += [CIRCLE << OWNER_BITS | first & OWNER_MASK for first in self._points[:1]]
-        # The points of each arc, and the one after them: a search there is a third shorter, and
-        # stays in one place of memory.
+        # Each arc holds its own points plus the next one. Searching one arc takes a third fewer
+        # steps and has better memory locality.
         begins = range(0, (CIRCLE << OWNER_BITS) + 1, 1 << ARC_SHIFT + OWNER_BITS)
         bounds = [bisect_left(self._points, begin) for begin in begins]
         self._arcs = [self._points[begin : end + 1] for begin, end in pairwise(bounds)]
@@ -74,21 +74,21 @@ class Continuum:
 
     @property
     def places(self) -> list[int]:
-        """Where all points are, in order, each below 2**32."""
+        """The positions of all points, in ascending order, each below 2**32."""
         return [point >> OWNER_BITS for point in self._points[:-1]]
 
     @property
     def owners(self) -> list[int]:
-        """Whose these points are."""
+        """The owner index of each point, in the order of `places`."""
         return [point & OWNER_MASK for point in self._points[:-1]]
 
     def owner(self, value: int) -> int:
-        """Whose a hash is; raises IndexError if there is no point at all."""
+        """Return the owner of a hash; raise IndexError if there are no points."""
         arc = self._arcs[value >> ARC_SHIFT]
         return arc[bisect_left(arc, value << OWNER_BITS)] & OWNER_MASK
 
     def owners_of(self, values: Sequence[int]) -> Sequence[int]:
-        """Whose many hashes are, an array or a list; raises IndexError likewise."""
+        """Return the owners of many hashes (array or list); raise IndexError without points."""
         if not vectors.has_numpy():
             return [self.owner(value) for value in values]
         if self._circle is None:
@@ -96,19 +96,19 @@ class Continuum:
         return self._circle.owners_of(values)
 
     def point(self, value: int) -> int:
-        """The place of the point that a hash belongs to; raises IndexError if there is none."""
+        """Return the position of the point that owns a hash; raise IndexError without points."""
         at = bisect_left(self._points, value << OWNER_BITS)
         return self._points[at % (len(self._points) - 1)] >> OWNER_BITS
 
 
 class Slots:
-    """As many slots as the owners' weights are together, in the order of the owners: a `Table`.
+    """The modula `OwnerTable`: one slot per unit of weight, in the order of the owners.
 
     Args:
-        weights: of each owner its number and its weight.
+        weights: Pairs of an owner index and its weight.
 
     Attributes:
-        total: how many slots there are.
+        total: The number of slots.
     """
 
     __slots__ = ("_ends", "_numbers", "total")
@@ -120,28 +120,28 @@ class Slots:
         self.total = self._ends[-1] if pairs else 0
 
     def owner(self, value: int) -> int:
-        """Whose a hash is; raises ZeroDivisionError if there is no slot at all."""
+        """Return the owner of a hash; raise ZeroDivisionError if there are no slots."""
         return self._numbers[bisect_right(self._ends, value % self.total)]
 
     def owners_of(self, values: Sequence[int]) -> Sequence[int]:
-        """Whose many hashes are, as `vectors.hashes_of` gives them; ZeroDivisionError likewise."""
+        """Return the owners of many hashes; raise ZeroDivisionError if there are no slots."""
         if self.total and vectors.has_numpy():
             return vectors.slot_owners(self._ends, self._numbers, values)
         return [self.owner(value) for value in values]
 
     def point(self, value: int) -> int:
-        """The slot that a hash belongs to."""
+        """Return the slot that a hash falls into."""
         return value % self.total
 
 
 def points_of(label: bytes, count: int) -> tuple[int, ...]:
-    """The first points of a label: places on the circle, in the order in which they are made."""
+    """Return the positions of a label's first `count` points, in generation order."""
     numbers = range(-(-count // POINTS_PER_HASH))
     if len(label) > HASHED_LABEL_MAX - 20:
         texts = [(b"%b-%d" % (label, number))[:HASHED_LABEL_MAX] for number in numbers]
         digests = [md5(text, usedforsecurity=False).digest() for text in texts]
     else:
-        # All texts begin alike, so that is hashed once.
+        # All texts share a prefix, so hash it only once.
         begun = md5(label + b"-", usedforsecurity=False)
         digests = []
         for number in numbers:
@@ -152,10 +152,10 @@ def points_of(label: bytes, count: int) -> tuple[int, ...]:
 
 
 def ketama_counts(weights: Sequence[int]) -> list[int]:
-    """How many points each server has, by weights of all that are live, in C's float.
+    """Return each server's point count, given the live servers' weights, using C float rounding.
 
-    The original adds weights up in 32 bits. Where the sum needs more, servers have too many points
-    there or none, and it may write beyond its table; here they have their share.
+    twemproxy sums the weights in 32 bits. If the sum overflows, its servers get too many points or
+    none, and it may write past the end of its table. Here they get their proper share.
     """
     total = _rounded(sum(weights))
     count = _rounded(len(weights))
@@ -163,12 +163,12 @@ def ketama_counts(weights: Sequence[int]) -> list[int]:
     for weight in weights:
         share = _rounded(_rounded(weight) / total)
         of_one = _rounded(_rounded(share * POINTS_PER_SERVER) / POINTS_PER_HASH)
-        # The product is a float, the little that is added to it a double, and their sum a float.
+        # The product is a float, the epsilon added to it is a double, and the sum is a float.
         hashes.append(int(_rounded(_rounded(of_one * count) + 1e-10)))
     return [number * POINTS_PER_HASH for number in hashes]
 
 
 def _rounded(value: float) -> float:
-    """A number as the nearest float of 32 bits; one operation in doubles, rounded, is exact."""
+    """Round to the nearest 32-bit float; one double operation, rounded, gives the float result."""
     (nearest,) = _FLOAT.unpack(_FLOAT.pack(value))
     return float(nearest)

@@ -1,19 +1,19 @@
-"""The twelve hashes of nutcracker, each with what is peculiar to it, from bytes to 32 bits.
+"""Nutcracker's twelve hash functions, from bytes to 32 bits, including their quirks.
 
-Some of them are well-known functions under another name or with a slip that has to stay, since
-every key that was ever placed depends on it:
+Some are well-known functions under another name, or with a bug that has to stay because the
+placement of existing keys depends on it:
 
-- Where the original reads a key as signed characters, a byte of 128 or more counts as a negative
-  number: in all four `fnv`, in `one_at_a_time`, and in one place of `hsieh`.
-- `fnv1_64` and `fnv1a_64` keep the low half of 64 bits. A product's low half depends on nothing
-  but low halves, so all of it is done in 32 bits.
-- `crc16` shifts an accumulator of 32 bits and returns all of them: only its low half is the CRC.
+- Where twemproxy reads a key as signed chars, a byte of 128 or more counts as negative: in all four
+  `fnv` variants, in `one_at_a_time`, and in one place in `hsieh`.
+- `fnv1_64` and `fnv1a_64` keep the low half of 64 bits. The low half of a product depends only on
+  the low halves of its factors, so all arithmetic is done in 32 bits.
+- `crc16` shifts a 32-bit accumulator and returns all of it; only the low half is the CRC.
 - `crc32` returns 15 bits from the middle of the CRC-32; `crc32a` is the CRC-32 itself.
-- `murmur` takes its seed from the length; `jenkins` begins at 13.
+- `murmur` derives its seed from the length; `jenkins` starts from 13.
 
-The functions whose names begin with an underscore do the arithmetic. They are written so that a
-value may be a number, for one key, or a column of numpy's, for many keys of one length
-(`vectors.py`). Follows `src/hashkit` of twemproxy 0.5.0.
+The functions whose names start with an underscore do the arithmetic. Their values can be integers,
+for one key, or numpy columns, for many keys of the same length (`vectors.py`). Follows
+`src/hashkit` of twemproxy 0.5.0.
 """
 
 from __future__ import annotations
@@ -28,7 +28,7 @@ from zlib import crc32 as _crc32
 
 from redislab.ring.remembered import Remembered
 
-# A number below 2**32, or an array of such.
+# An integer below 2**32, or an array of them.
 Word = Any
 Hash = Callable[[bytes], int]
 
@@ -45,18 +45,18 @@ SHORT_KEY = 16
 
 
 def one_at_a_time(key: bytes) -> int:
-    """Bob Jenkins's hash that takes a byte at a time."""
+    """Bob Jenkins's one-at-a-time hash."""
     return int(_one_at_a_time(signed(key)))
 
 
 def md5(key: bytes) -> int:
-    """The first four bytes of the MD5, the lowest first."""
+    """The first four bytes of the MD5 digest, read as little-endian."""
     return int.from_bytes(_md5(key, usedforsecurity=False).digest()[:4], "little")
 
 
 def crc16(key: bytes) -> int:
-    """The CRC-16 of XMODEM in the low half, and above it what was shifted out of it last."""
-    # What is four bytes back has left the accumulator, so the library can do all before it.
+    """CRC-16/XMODEM in the low half, with the bits last shifted out of it in the high half."""
+    # Only the last four bytes affect the high half, so binascii can process all earlier ones.
     return int(_crc16(crc_hqx(key[:-4], 0), key[-4:]))
 
 
@@ -71,21 +71,21 @@ def crc32a(key: bytes) -> int:
 
 
 def fnv1_64(key: bytes) -> int:
-    """The low half of FNV-1 with 64 bits."""
+    """The low half of 64-bit FNV-1."""
     return int(_fnv1(FNV_64_START, FNV_64_PRIME, signed(key)))
 
 
 def fnv1a_64(key: bytes) -> int:
-    """The low half of FNV-1a with 64 bits; what is taken unless the file says otherwise."""
+    """The low half of 64-bit FNV-1a, which is nutcracker's default hash."""
     if key.isascii():
         last = key[-4:]
         if last.isdigit() and len(last) == 4:
-            # Most keys end in a number, and many have in common what is before its last digits.
+            # Most keys end in a number and many share the prefix, so the prefix's hash is cached.
             a, b, c, d = last
             value = (_begun[key[:-4]] ^ a) * FNV_64_PRIME
             return (((value ^ b) * FNV_64_PRIME ^ c) * FNV_64_PRIME ^ d) * FNV_64_PRIME & MASK
         if len(key) <= SHORT_KEY:
-            # Nothing is cut off until the end, where it cannot grow long meanwhile.
+            # Mask only once at the end: for a short key the integer stays small enough.
             value = FNV_64_START
             for byte in key:
                 value = (value ^ byte) * FNV_64_PRIME
@@ -101,22 +101,22 @@ _begun: Remembered[bytes, int] = Remembered(_fnv1a_64)
 
 
 def fnv1_32(key: bytes) -> int:
-    """FNV-1 with 32 bits."""
+    """32-bit FNV-1."""
     return int(_fnv1(FNV_32_START, FNV_32_PRIME, signed(key)))
 
 
 def fnv1a_32(key: bytes) -> int:
-    """FNV-1a with 32 bits."""
+    """32-bit FNV-1a."""
     return int(_fnv1a(FNV_32_START, FNV_32_PRIME, signed(key)))
 
 
 def hsieh(key: bytes) -> int:
-    """Paul Hsieh's SuperFastHash; 0 for nothing."""
+    """Paul Hsieh's SuperFastHash; 0 for an empty key."""
     return int(_hsieh(words(key), len(key)))
 
 
 def murmur(key: bytes) -> int:
-    """The first Murmur hash with 32 bits, MurmurHash2."""
+    """32-bit MurmurHash2."""
     return int(_murmur(words(key), len(key)))
 
 
@@ -142,14 +142,14 @@ HASHES: dict[str, Hash] = {
         jenkins,
     )
 }
-"""All of them by name, in the order in which nutcracker lists them."""
+"""The hash functions by name, in the order in which nutcracker lists them."""
 
 
 def hash_named(name: str) -> Hash:
-    """The function of a name.
+    """Return the hash function with the given name.
 
     Raises:
-        ValueError: there is none; the message says which there are.
+        ValueError: The name is unknown. The message lists the valid names.
     """
     function = HASHES.get(name)
     if function is None:
@@ -158,12 +158,12 @@ def hash_named(name: str) -> Hash:
 
 
 def signed(key: bytes) -> Sequence[int]:
-    """The bytes of a key as signed characters, -128 to 127."""
+    """Return a key's bytes as signed chars, -128 to 127."""
     return key if key.isascii() else memoryview(key).cast("b")
 
 
 def words(key: bytes) -> Sequence[int]:
-    """The bytes of a key as words of 32 bits, lowest byte first, with zeros after the last."""
+    """Return a key's bytes as little-endian 32-bit words, padded with zeros."""
     count = len(key) + 3 >> 2
     return struct.unpack(f"<{count}I", key.ljust(count * 4, b"\0"))
 
@@ -172,7 +172,7 @@ def _crc16(value: Word, characters: Iterable[Word]) -> Word:
     for byte in characters:
         index = (value >> 8 ^ byte) & 0xFF
         index = index ^ index >> 4
-        # The polynomial x^16 + x^12 + x^5 + 1, four bits at a time and both at once.
+        # The polynomial x^16 + x^12 + x^5 + 1, applied to both nibbles at once.
         value = value << 8 & MASK ^ (index << 12 ^ index << 5 ^ index) & 0xFFFF
     return value
 
@@ -248,7 +248,7 @@ def _jenkins(key: Sequence[Word], length: int) -> Word:
     c: Word = a
     if not length:
         return c
-    # Three words at a time; the last one to three, of 1 to 12 bytes, are mixed in another way.
+    # Mix three words at a time. The last one to three words (1 to 12 bytes) get the final mix.
     whole = (length - 1) // 12 * 3
     for at in range(0, whole, 3):
         a, b, c = a + key[at] & MASK, b + key[at + 1] & MASK, c + key[at + 2] & MASK
@@ -272,7 +272,7 @@ def _jenkins(key: Sequence[Word], length: int) -> Word:
 
 
 def _turned(value: Word, bits: int) -> Word:
-    """A word turned to the left."""
+    """Rotate a 32-bit word to the left."""
     return value << bits & MASK | value >> 32 - bits
 
 
@@ -284,11 +284,11 @@ BY_CHARACTERS: dict[str, Callable[[Iterable[Word]], Word]] = {
     "fnv1_32": partial(_fnv1, FNV_32_START, FNV_32_PRIME),
     "fnv1a_32": partial(_fnv1a, FNV_32_START, FNV_32_PRIME),
 }
-"""The arithmetic of those that take a key by signed characters."""
+"""The arithmetic of the hashes that read a key as signed chars."""
 
 BY_WORDS: dict[str, Callable[[Sequence[Word], int], Word]] = {
     "hsieh": _hsieh,
     "murmur": _murmur,
     "jenkins": _jenkins,
 }
-"""The arithmetic of those that take a key by words and its length, which is not 0."""
+"""The arithmetic of the hashes that take a key's words and its (nonzero) length."""

@@ -1,16 +1,16 @@
-"""The four measures by which one way of dividing keys is better than another.
+"""Four measures of a sharding scheme's quality: balance, monotonicity, spread and load.
 
-They are those of Karger, Lehman, Leighton, Panigrahy, Levine and Lewin, "Consistent hashing and
-random trees: distributed caching protocols for relieving hot spots on the World Wide Web", STOC
-1997, section 4. There a *view* is the set of nodes that one client knows of, and a *ranged hash
-function* says which node of a view has a key. The paper proves bounds over all functions of a
-family; here each measure is counted, for one sharding and the keys that are given.
+They come from Karger, Lehman, Leighton, Panigrahy, Levine and Lewin, "Consistent hashing and random
+trees: distributed caching protocols for relieving hot spots on the World Wide Web", STOC 1997,
+section 4. In the paper, a *view* is the set of nodes that one client knows, and a *ranged hash
+function* assigns each key to a node of a view. The paper proves bounds over a whole family of
+functions; here each measure is counted for one sharding and the given keys.
 
 - **Balance**: within one view, nodes get about the same number of keys.
-- **Monotonicity**: when nodes are added to a view, a key stays or goes to one that is new, and
-  never from one old node to another.
-- **Spread**: over many clients with different views, one key has few different owners.
-- **Load**: over many clients with different views, one node has few different keys.
+- **Monotonicity**: when nodes are added to a view, a key either stays or moves to a new node, never
+  from one old node to another.
+- **Spread**: across many clients with different views, a key has few distinct owners.
+- **Load**: across many clients with different views, a node gets few distinct keys.
 """
 
 from __future__ import annotations
@@ -24,15 +24,15 @@ from redislab.ring.sharding import Key, Sharding, several
 
 @dataclass(frozen=True)
 class Balance:
-    """How evenly the keys of one view are divided.
+    """The evenness of the key distribution within one view.
 
     Attributes:
-        counts: node to its number of keys.
-        fair: node to the number that is due to it by weight.
-        peak: the largest ratio of the one to the other: 1 is perfect, and a node with 1.3 has to
-            be 30 % larger than planned.
-        low: the smallest such ratio.
-        deviation: the standard deviation of the ratios about 1.
+        counts: The number of keys on each node.
+        fair: Each node's fair number of keys, given its weight.
+        peak: The largest ratio of actual to fair count. 1 is perfect; a node at 1.3 needs 30% more
+            capacity than planned.
+        low: The smallest such ratio.
+        deviation: The standard deviation of the ratios around 1.
     """
 
     counts: dict[str, int]
@@ -44,12 +44,12 @@ class Balance:
 
 @dataclass(frozen=True)
 class Monotonicity:
-    """What became of keys when nodes were added to a view.
+    """Counts of the keys that moved when nodes were added to a view.
 
     Attributes:
-        keys: how many there are.
-        to_new: how many went to a node that is new.
-        between_old: how many went from an old node to another old one, for nothing.
+        keys: The total number of keys.
+        to_new: The number of keys that moved to a new node.
+        between_old: The number of keys that moved needlessly between two old nodes.
     """
 
     keys: int
@@ -58,18 +58,18 @@ class Monotonicity:
 
     @property
     def is_monotone(self) -> bool:
-        """Whether none did the latter."""
+        """Whether no key moved between two old nodes."""
         return self.between_old == 0
 
 
 @dataclass(frozen=True)
 class Spread:
-    """How many owners a key has, over several views.
+    """The number of distinct owners per key across several views.
 
     Attributes:
-        largest: of the key that has most; this is the paper's spread.
-        mean: over all keys.
-        counts: number of owners to number of keys that have as many.
+        largest: The maximum over all keys, which is the paper's spread.
+        mean: The mean over all keys.
+        counts: A histogram from number of owners to number of keys.
     """
 
     largest: int
@@ -79,13 +79,13 @@ class Spread:
 
 @dataclass(frozen=True)
 class Load:
-    """How many different keys come to a node, over several views.
+    """The number of distinct keys per node across several views.
 
     Attributes:
-        largest: of the node that has most; this is the paper's load.
-        counts: node to its number of keys.
-        ratio: the largest to what each of all nodes would have if every view had all of them and
-            were in balance: 1 is perfect.
+        largest: The maximum over all nodes, which is the paper's load.
+        counts: The number of distinct keys for each node.
+        ratio: `largest` divided by the keys per node if every view had all nodes and were perfectly
+            balanced. 1 is perfect.
     """
 
     largest: int
@@ -94,10 +94,10 @@ class Load:
 
 
 def balance(sharding: Sharding, keys: Iterable[Key]) -> Balance:
-    """Count how evenly keys are divided; a key that comes twice counts twice, as its requests do.
+    """Measure how evenly keys are distributed; a repeated key counts each time, like requests.
 
     Raises:
-        ValueError: there are no keys.
+        ValueError: There are no keys.
     """
     counts = sharding.counts(keys)
     total = sum(counts.values())
@@ -111,10 +111,10 @@ def balance(sharding: Sharding, keys: Iterable[Key]) -> Balance:
 
 
 def monotonicity(smaller: Sharding, larger: Sharding, keys: Iterable[Key]) -> Monotonicity:
-    """Count what became of keys when nodes were added; to remove nodes is the same, read backward.
+    """Count the keys that move when nodes are added; for a removal, read the result in reverse.
 
     Raises:
-        ValueError: not all nodes of the smaller view are in the larger one.
+        ValueError: The larger view lacks a node of the smaller one.
     """
     old = set(smaller.nodes)
     if missing := sorted(old - set(larger.nodes)):
@@ -125,11 +125,11 @@ def monotonicity(smaller: Sharding, larger: Sharding, keys: Iterable[Key]) -> Mo
 
 
 def spread(views: Sequence[Sharding], keys: Iterable[Key]) -> Spread:
-    """Count the owners of each key over the views of several clients.
+    """Count each key's distinct owners across the views of several clients.
 
     Raises:
-        ValueError: there is no view, or no key.
-        TypeError: one view is given, or one key, where there is a list of them.
+        ValueError: There are no views or no keys.
+        TypeError: A single view or key was passed instead of a list.
     """
     keys = _distinct(views, keys)
     owners = zip(*(view.owners(keys) for view in views), strict=True)
@@ -139,11 +139,11 @@ def spread(views: Sequence[Sharding], keys: Iterable[Key]) -> Spread:
 
 
 def load(views: Sequence[Sharding], keys: Iterable[Key]) -> Load:
-    """Count the different keys of each node over the views of several clients.
+    """Count each node's distinct keys across the views of several clients.
 
     Raises:
-        ValueError: there is no view, or no key.
-        TypeError: one view is given, or one key, where there is a list of them.
+        ValueError: There are no views or no keys.
+        TypeError: A single view or key was passed instead of a list.
     """
     keys = _distinct(views, keys)
     of_node: dict[str, set[Key]] = {node: set() for view in views for node in view.nodes}

@@ -1,8 +1,8 @@
-"""Other ways of dividing keys among nodes, to hold a ring against: modulo, rendezvous, jump.
+"""Sharding schemes to compare with a hash ring: modulo, rendezvous and jump hashing.
 
-They take the same hashes and have the same methods (`sharding.py`), so that the measures of
-`measures.py` can be taken of each. Where keys go when a node comes or leaves is what tells them
-apart; what it costs to find an owner, and whether any node may leave, is the price.
+They use the same hash functions and have the same methods (`sharding.py`), so `measures.py` works
+on all of them. They differ in which keys move when a node joins or leaves. The trade-offs are the
+cost of a lookup and whether an arbitrary node can be removed.
 """
 
 from __future__ import annotations
@@ -21,28 +21,28 @@ MASK_64 = 2**64 - 1
 
 
 class Modulo(Sharding):
-    """The rest of the hash divided by the number of nodes, as nutcracker's modula has it.
+    """Modulo sharding: the hash modulo the number of nodes, like nutcracker's modula.
 
-    A weight counts as so many nodes. When the number changes by one, all but about 1/n of the keys
-    get another owner.
+    A node of weight w counts as w nodes. When the node count changes by one, all but about 1/n of
+    the keys change owner.
     """
 
     def __init__(
         self,
         nodes: Iterable[str] | Mapping[str, int],
         *,
-        hash: str = DEFAULT_HASH,  # noqa: A002 - as nutcracker calls it
+        hash: str = DEFAULT_HASH,  # noqa: A002 - nutcracker's name for it
     ) -> None:
         super().__init__(nodes, hash=hash)
         self._table = Slots(enumerate(self.weights.values()))
 
 
 class Rendezvous(Sharding):
-    """The node that scores highest for the key, of all nodes: highest random weight.
+    """Rendezvous (highest random weight) hashing: the node with the top score owns the key.
 
-    A score depends on the key and on that node alone, so that a node which leaves loses its own
-    keys and no others, to all others evenly. There is no table, and each lookup asks every node.
-    With weights a score is -weight / ln(u), u being the mixed hash as a number between 0 and 1.
+    A score depends only on the key and the node, so removing a node moves only that node's keys,
+    and spreads them evenly over the rest. There is no table: each lookup scores every node. With
+    weights the score is -weight / ln(u), where u is the mixed hash scaled to between 0 and 1.
     Source: Thaler and Ravishankar, "Using name-based mappings to increase hit rates", 1998; for
     weights, Schindelhauer and Schomaker, "Weighted distributed hash tables", 2005.
     """
@@ -51,30 +51,29 @@ class Rendezvous(Sharding):
         self,
         nodes: Iterable[str] | Mapping[str, int],
         *,
-        hash: str = DEFAULT_HASH,  # noqa: A002 - as nutcracker calls it
+        hash: str = DEFAULT_HASH,  # noqa: A002 - nutcracker's name for it
     ) -> None:
         super().__init__(nodes, hash=hash)
         self._table = Scores(self.weights)
 
 
 class Jump(Sharding):
-    """Jump consistent hashing: no table, even to the last key, and moves as few as possible.
+    """Jump consistent hashing: no table, an even distribution and minimal key movement.
 
-    Its nodes are numbers from 0 on: names are only for reading. So one can be added or removed at
-    the end, and there it is perfect; one that leaves from the middle renumbers all that follow it.
-    It has no weights. Source: Lamping and Veach, "A fast, minimal memory, consistent hash
-    algorithm", 2014. The arithmetic is that of the package `jump-consistent-hash` where it is
-    installed.
+    Nodes are numbered from 0, and their names are only labels. Adding or removing the last node is
+    therefore optimal, but removing one from the middle renumbers all nodes after it. Weights are
+    not supported. Source: Lamping and Veach, "A fast, minimal memory, consistent hash algorithm",
+    2014. Uses the `jump-consistent-hash` package if it is installed.
 
     Raises:
-        ValueError: as with any sharding, or a weight is not 1.
+        ValueError: As for `Sharding`, or a weight is not 1.
     """
 
     def __init__(
         self,
         nodes: Iterable[str] | Mapping[str, int],
         *,
-        hash: str = DEFAULT_HASH,  # noqa: A002 - as nutcracker calls it
+        hash: str = DEFAULT_HASH,  # noqa: A002 - nutcracker's name for it
     ) -> None:
         super().__init__(nodes, hash=hash)
         if set(self.weights.values()) != {1}:
@@ -83,10 +82,10 @@ class Jump(Sharding):
 
 
 class Scores:
-    """Owners by rendezvous, a `Table`.
+    """The `OwnerTable` for rendezvous hashing.
 
     Args:
-        weights: name to weight, whose order numbers the owners.
+        weights: Weights by node name. Their order defines the owner indexes.
     """
 
     def __init__(self, weights: Mapping[str, int]) -> None:
@@ -94,7 +93,7 @@ class Scores:
         self._is_even = len(set(weights.values())) == 1
 
     def owner(self, value: int) -> int:
-        """Whose a hash is."""
+        """Return the index of the owner of a hash."""
         scores: list[float] = [_mixed(value ^ seed) for seed, _ in self._seeds]
         if not self._is_even:
             scores = [
@@ -104,7 +103,7 @@ class Scores:
         return scores.index(max(scores))
 
     def owners_of(self, values: Sequence[int]) -> Sequence[int]:
-        """Whose many hashes are, an array or a list."""
+        """Return the owners of many hashes as an array or a list."""
         if not vectors.has_numpy():
             return [self.owner(value) for value in values]
         import numpy as np
@@ -122,10 +121,10 @@ class Scores:
 
 
 class Buckets:
-    """Owners by jump hashing, a `Table`.
+    """The `OwnerTable` for jump hashing.
 
     Args:
-        count: how many owners there are.
+        count: The number of owners.
     """
 
     def __init__(self, count: int) -> None:
@@ -133,20 +132,20 @@ class Buckets:
         self._jump = _compiled_jump() or jump
 
     def owner(self, value: int) -> int:
-        """Whose a hash is."""
+        """Return the index of the owner of a hash."""
         return self._jump(value, self._count)
 
     def owners_of(self, values: Sequence[int]) -> Sequence[int]:
-        """Whose many hashes are, a list."""
+        """Return the owners of many hashes as a list."""
         find, count = self._jump, self._count
         return [find(value, count) for value in vectors.as_list(values)]
 
 
 def jump(value: int, count: int) -> int:
-    """The bucket of a 64-bit number among `count` buckets, which is positive.
+    """Return the jump hash bucket of a 64-bit value among `count` (at least 1) buckets.
 
-    A generator with the number as its seed draws how far to jump to the next bucket at which an
-    owner would change as buckets are added one by one; the last jump that stays within counts.
+    A random generator seeded with the value picks the next bucket at which the owner would change
+    as buckets are added one by one. The result is the last jump that stays below `count`.
     """
     bucket, following = -1, 0.0
     while following < count:
@@ -159,13 +158,13 @@ def jump(value: int, count: int) -> int:
 def _compiled_jump() -> Callable[[int, int], int] | None:
     try:
         from jump import hash as compiled
-    except ImportError:  # optional: the function above gives the same
+    except ImportError:  # optional: jump() above gives the same result
         return None
     return compiled
 
 
 def _mixed(value: Word) -> Word:
-    """A word stirred so that each bit of it depends on all bits: the end of MurmurHash3."""
+    """Apply the MurmurHash3 finalizer, which makes every output bit depend on all input bits."""
     value = (value ^ value >> 16) * 0x85EBCA6B & MASK
     value = (value ^ value >> 13) * 0xC2B2AE35 & MASK
     return value ^ value >> 16

@@ -1,10 +1,10 @@
-"""Which server of a pool has a key: exactly the one that nutcracker sends it to.
+"""Key placement: find the server of a pool that nutcracker would send a key to.
 
-A key, or the part of it between the two characters of `hash_tag`, is hashed (`hashes.py`) and
-looked up (`distributions.py`) among the servers that are live. When one is ejected or comes back
-the table is built anew for those that are left. Where keys that come often belong is remembered
-(`remembered.py`), and to ask that is all that the way of a request has to do. Follows
-`server_pool_idx` and `server_pool_hash` in `src/nc_server.c` of twemproxy 0.5.0.
+The key, or its part between the two `hash_tag` characters, is hashed (`hashes.py`) and looked up
+(`distributions.py`) among the live servers. The table is rebuilt when a server is ejected or
+returns. Results for frequent keys are cached (`cache.py`), so the request path usually needs only a
+cache lookup. Follows `server_pool_idx` and `server_pool_hash` in `src/nc_server.c` of twemproxy
+0.5.0.
 """
 
 from __future__ import annotations
@@ -31,17 +31,16 @@ HASH_TAG_LENGTH = 2
 
 @dataclass(frozen=True, slots=True)
 class Explanation:
-    """Why a server has a key.
+    """The steps by which a key was placed on a server.
 
     Attributes:
-        key: the key.
-        hashed: the part of it that is hashed; all of it unless there is a hash tag in it.
-        value: its hash, below 2**32; None if nothing is hashed: a pool has one server, or the
-            distribution is random.
-        point: with ketama the place of the point on the circle, with modula the slot; None if
-            nothing is hashed.
-        index: the server's number among `Placement.servers`.
-        server: the server.
+        key: The key.
+        hashed: The part that is hashed: the whole key unless it contains a hash tag.
+        value: The hash, below 2**32. None if nothing is hashed, because the pool has one server or
+            the distribution is random.
+        point: The position on the circle (ketama) or the slot (modula). None if nothing is hashed.
+        index: The server's index in `Placement.servers`.
+        server: The server.
     """
 
     key: bytes
@@ -53,25 +52,25 @@ class Explanation:
 
 
 class Placement:
-    """The servers of a pool, and which of them has a key.
+    """The mapping from keys to the servers of a pool.
 
     Args:
-        servers: the pool's servers in any order.
-        hash: the name of a hash, of `hashes.HASHES`.
+        servers: The pool's servers, in any order.
+        hash: The name of a hash function in `hashes.HASHES`.
         distribution: "ketama", "modula" or "random".
-        hash_tag: two characters, or none: where a key has the first of them and somewhere after
-            it the second, with something in between, only that is hashed.
-        random: where "random" takes its chance from.
+        hash_tag: Two delimiter characters, or empty. If a key has a nonempty part between the first
+            and the second, only that part is hashed.
+        random: The random number generator for the "random" distribution.
 
     Attributes:
-        servers: the servers in nutcracker's order.
-        live: the numbers of those that keys are placed on now, in order.
-        index_of: from a key (bytes) to the number of its server; raises LookupError when none is
-            live. It stays the same function for as long as the placement lives.
+        servers: The servers in nutcracker's order.
+        live: The sorted indexes of the servers that currently receive keys.
+        index_of: A function from a key (bytes) to its server's index, which raises LookupError if
+            no server is live. It remains the same object for the life of the placement.
 
     Raises:
-        ValueError: a name is unknown, a hash tag has another length, there is no server, or
-            "random" has no `random`.
+        ValueError: The hash or distribution is unknown, the hash tag has the wrong length, there
+            are no servers, or the "random" distribution was chosen without `random`.
     """
 
     __slots__ = (
@@ -94,7 +93,7 @@ class Placement:
         self,
         servers: Sequence[Server],
         *,
-        hash: str = DEFAULT_HASH,  # noqa: A002 - as the file calls it
+        hash: str = DEFAULT_HASH,  # noqa: A002 - the name in nutcracker.yml
         distribution: str = DEFAULT_DISTRIBUTION,
         hash_tag: str = "",
         random: Random | None = None,
@@ -128,29 +127,29 @@ class Placement:
 
     @property
     def is_fixed(self) -> bool:
-        """Whether a key has the same server each time, as long as the same ones are live."""
+        """Whether a key always maps to the same server while the same servers are live."""
         return self.distribution != "random" or len(self.servers) == 1
 
     def owner(self, key: bytes) -> Server:
-        """The server of a key; raises LookupError when none is live."""
+        """Return the server for a key; raise LookupError if no server is live."""
         return self.servers[self.index_of(key)]
 
     def find(self, key: bytes) -> int:
-        """What `index_of` remembers, where a key's server `is_fixed`: for who remembers himself."""
+        """Return a key's server index, bypassing the cache. Requires `is_deterministic`."""
         if self._table is None:
             if not self.live:
                 raise LookupError("no server of the pool is live")
             return 0
         if self._open:
             key = self.hashed_part(key)
-        # The original does not hash nothing, whichever the hash.
+        # twemproxy gives an empty key the hash 0, whatever the hash function.
         return self._table.owner(self._hash(key) if key else 0)
 
     def indexes_of(self, keys: Sequence[bytes]) -> Sequence[int]:
-        """The numbers of the servers of many keys: an array with numpy, else a list.
+        """Return the server indexes of many keys, as a numpy array or else a list.
 
         Raises:
-            LookupError: none is live.
+            LookupError: No server is live.
         """
         if self._table is None:
             return [self.index_of(key) for key in keys]
@@ -158,7 +157,7 @@ class Placement:
         return self._table.owners_of(hashes_of(self.hash_name, parts))
 
     def rebuild(self, live: Collection[int]) -> None:
-        """Place keys on these servers only, by number; on none is possible, too."""
+        """Rebuild the table for the servers with the given indexes, which may be none."""
         self.live = tuple(sorted(set(live)))
         self._remembered.clear()
         weights = [self.servers[index].weight for index in self.live]
@@ -173,7 +172,7 @@ class Placement:
             )
 
     def hashed_part(self, key: bytes) -> bytes:
-        """What is hashed of a key: what its hash tag holds, or all of it."""
+        """Return the part of a key to hash: the content of its hash tag, or the whole key."""
         if self._open:
             begin = key.find(self._open)
             if begin >= 0:
@@ -183,7 +182,7 @@ class Placement:
         return key
 
     def explain(self, key: bytes) -> Explanation:
-        """Say why a server has a key; raises LookupError when none is live."""
+        """Explain how a key is placed; raise LookupError if no server is live."""
         index = self.index_of(key)
         part = self.hashed_part(key)
         value = point = None

@@ -1,9 +1,8 @@
-"""Memories of what was found for keys that come often, each with a bound.
+"""Bounded caches for the lookup results of frequent keys.
 
-`Remembered` is a dictionary that finds what is missing. When it is full it is emptied: that costs
-each key that comes often one more search in a hundred thousand, whereas to keep the keys in an
-order would cost every lookup something. Long keys are not kept, so that it has some tens of
-megabytes at most.
+`KeyCache` is a dictionary that computes missing values. It is cleared when it is full. That costs a
+frequent key one extra search per hundred thousand, whereas LRU bookkeeping would slow down every
+lookup. Long keys are not cached, which limits it to a few tens of megabytes.
 """
 
 from __future__ import annotations
@@ -21,10 +20,10 @@ V = TypeVar("V")
 
 
 class Remembered(dict[K, V]):
-    """What a function gives for keys; `remembered[key]` calls it only for a key that is new.
+    """A memoizing dictionary: `cache[key]` calls a function only on a miss.
 
     Args:
-        find: the function; what it raises comes out of the lookup, and nothing is kept.
+        compute: The function. Its exceptions propagate from the lookup and nothing is cached.
     """
 
     __slots__ = ("_find",)
@@ -43,13 +42,13 @@ class Remembered(dict[K, V]):
 
 
 class RememberedLists:
-    """What a function gives for whole lists of keys; the last few lists are remembered.
+    """A cache of a function's results for the last few whole lists of keys.
 
-    Two shardings are compared by the same keys, and twenty measured with them. Python sees that a
-    list has the same keys as another in a hundredth of the time in which it hashes them.
+    Shardings are compared and measured with the same keys many times over. Comparing two lists of
+    keys takes about a hundredth of the time needed to hash them.
 
     Args:
-        find: the function, which takes a name and a list.
+        compute: The function, which takes a name and a list of keys.
     """
 
     def __init__(self, find: Callable[[str, list[str | bytes]], Sequence[int]]) -> None:
@@ -57,7 +56,7 @@ class RememberedLists:
         self._last: tuple[tuple[str, list[str | bytes], Sequence[int]], ...] = ()
 
     def __call__(self, name: str, keys: list[str | bytes]) -> Sequence[int]:
-        """What the function gives for them. Nobody may change it, nor the list."""
+        """Return the function's result. The caller must not modify the result or the list."""
         for known_name, known_keys, found in self._last:
             if known_name == name and known_keys == keys:
                 return found
@@ -67,5 +66,5 @@ class RememberedLists:
         return values
 
     def clear(self) -> None:
-        """Forget all of them."""
+        """Empty the cache."""
         self._last = ()

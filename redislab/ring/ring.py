@@ -1,9 +1,9 @@
-"""A ring to look at: nodes with points on a circle of 2**32 places, and each key's next point.
+"""A consistent hashing ring: nodes have points on a circle of 2**32 positions.
 
-`Ring` places keys as nutcracker's ketama does, on the same continuum, but for one thing: a node
-has as many points as its weight times `points_per_weight` and no matter what other nodes there are,
-where ketama's rounding couples them. With 160 points and equal weights both are the same, except
-for the numbers of servers (25 is the first) at which ketama's float falls short of 40 hashes each.
+`Ring` places keys on the same continuum as nutcracker's ketama, with one difference: a node's point
+count is its weight times `points_per_weight` regardless of the other nodes, whereas ketama's
+rounding couples them. With 160 points and equal weights the two agree, except for the server counts
+(25 is the first) at which ketama's float arithmetic yields fewer than 40 hashes each.
 """
 
 from __future__ import annotations
@@ -24,8 +24,8 @@ class Point(NamedTuple):
     """A point on the circle.
 
     Attributes:
-        place: from 0 to 2**32 - 1.
-        node: whose it is.
+        place: The position, from 0 to 2**32 - 1.
+        node: The node that owns the point.
     """
 
     place: int
@@ -36,24 +36,24 @@ class Ring(Sharding):
     """Consistent hashing: a key belongs to the node whose point comes next on the circle.
 
     Args:
-        nodes: names, or a mapping of names to weights.
-        hash: the name of the hash for keys; points are made by MD5, as ketama makes them.
-        points_per_weight: so many points has a node for each unit of its weight: what is also
-            called virtual nodes. All points together may be ten million, which take a gigabyte.
+        nodes: Names, or a mapping of names to weights.
+        hash: The name of the hash function for keys. Points always use MD5, as in ketama.
+        points_per_weight: The number of points (virtual nodes) per unit of weight. A ring can have
+            at most ten million points, which take about a gigabyte.
 
     Attributes:
-        points_per_weight: likewise.
+        points_per_weight: The number of points per unit of weight.
 
     Raises:
-        ValueError: as with any sharding, or there would be no points, or too many.
-        TypeError: as with any sharding, or `points_per_weight` is no whole number.
+        ValueError: As for `Sharding`, or there would be no points or too many.
+        TypeError: As for `Sharding`, or `points_per_weight` is not an integer.
     """
 
     def __init__(
         self,
         nodes: Iterable[str] | Mapping[str, int],
         *,
-        hash: str = DEFAULT_HASH,  # noqa: A002 - as nutcracker calls it
+        hash: str = DEFAULT_HASH,  # noqa: A002 - nutcracker's name for it
         points_per_weight: int = POINTS_PER_SERVER,
     ) -> None:
         super().__init__(nodes, hash=hash)
@@ -66,16 +66,16 @@ class Ring(Sharding):
         cls,
         places: Mapping[str, float | Iterable[float]],
         *,
-        hash: str = DEFAULT_HASH,  # noqa: A002 - as nutcracker calls it
+        hash: str = DEFAULT_HASH,  # noqa: A002 - nutcracker's name for it
     ) -> Ring:
-        """A ring whose points are put by hand: node to one or more places, as parts of the circle.
+        """Build a ring from explicit point positions, given per node as fractions of the circle.
 
-        For drawings and thought: `Ring.placed({"A": 0.25, "B": [0.5, 0.9]})`. A node that is added
-        has a point for each unit of its weight, where MD5 puts it.
+        Useful for diagrams and examples: `Ring.placed({"A": 0.25, "B": [0.5, 0.9]})`. A node that
+        is added later gets one point per unit of weight, positioned by MD5.
 
         Raises:
-            ValueError: a place is not from 0 up to, but not including, 1; or as for any ring.
-            TypeError: a place is no number; or as for any ring.
+            ValueError: A position is outside [0, 1), or as for `Ring`.
+            TypeError: A position is not a number, or as for `Ring`.
         """
         given = {
             node: tuple(where) if isinstance(where, Iterable) else (where,)
@@ -91,34 +91,35 @@ class Ring(Sharding):
 
     @property
     def points(self) -> list[Point]:
-        """All points, in the order of the circle."""
+        """All points, sorted by position."""
         pairs = zip(self._continuum.places, self._continuum.owners, strict=True)
         return [Point(place, self.nodes[index]) for place, index in pairs]
 
     def place(self, key: Key) -> int:
-        """Where a key is on the circle: its hash; 0 for an empty one."""
+        """Return a key's position on the circle: its hash, or 0 for an empty key."""
         data = encoded(key)
         return self._hash(data) if data else 0
 
     def point(self, key: Key) -> Point:
-        """The point that a key belongs to, the first that is not before it."""
+        """Return the point that owns a key: the first one at or after the key's position."""
         value = self.place(key)
         return Point(self._continuum.point(value), self.nodes[self._continuum.owner(value)])
 
     def shares(self) -> dict[str, float]:
-        """Which part of the circle each node has, 0 to 1: what its share of many keys tends to."""
+        """Return each node's fraction of the circle, which is its expected share of the keys."""
         places, owners = self._continuum.places, self._continuum.owners
         lengths = dict.fromkeys(range(len(self.nodes)), 0)
-        # A point has what lies between the one before it and itself; the first, around the end.
+        # A point owns the arc from the previous point to itself. The first point's arc wraps
+        # around.
         for (before, here), owner in zip(pairwise(places), owners[1:], strict=True):
             lengths[owner] += here - before
         lengths[owners[0]] += places[0] + CIRCLE - places[-1]
         return {node: lengths[index] / CIRCLE for index, node in enumerate(self.nodes)}
 
     def successors(self, key: Key, count: int) -> list[str]:
-        """The first nodes that come after a key, each once: its owner, and who would come next.
+        """Return the first `count` distinct nodes after a key, starting with its owner.
 
-        There are fewer if the ring has fewer. Raises ValueError if `count` is negative.
+        Returns fewer if the ring has fewer nodes. Raises ValueError if `count` is negative.
         """
         if count < 0:
             raise ValueError(f"count is {count}; it has to be 0 or more")
@@ -149,7 +150,7 @@ class Ring(Sharding):
         Sharding.__init__(other, weights, hash=self.hash)
         other.points_per_weight = self.points_per_weight
         other._is_placed = self._is_placed
-        # Who was there keeps its points, also those that were put by hand.
+        # Existing nodes keep their points, including manually placed ones.
         other._set(self._places)
         return other
 
@@ -157,7 +158,7 @@ class Ring(Sharding):
         return points_of(node.encode(), self.weights[node] * self.points_per_weight)
 
     def _set(self, known: Mapping[str, Sequence[int]]) -> None:
-        """Give every node its points: where they are known to be, or else where MD5 puts them."""
+        """Assign every node its points: the `known` positions, or else positions from MD5."""
         count = self.points_per_weight * sum(self.weights.values())
         if count > POINTS_MAX:
             raise ValueError(f"{count} points are too many; a ring has at most {POINTS_MAX}")

@@ -1,10 +1,9 @@
-"""The servers of a pool: how nutcracker.yml writes one, what is hashed of it, and their order.
+"""Pool servers: their nutcracker.yml syntax, the label that is hashed, and their order.
 
-What ketama hashes is a server's label: the name that the file gives it, else its host and port as
-they stand there, without the port where that is memcached's 11211. Before servers get their
-numbers they are sorted by label, shorter ones first; which number a server has depends on that and
-not on its place in the file. Follows `conf_add_server` and `conf_validate_server` in
-`src/nc_conf.c` of twemproxy 0.5.0.
+Ketama hashes a server's label. That is the server's name in the file, or else its host and port as
+written there, omitting memcached's port 11211. Servers are sorted by label, shorter labels first,
+before they are numbered, so a server's index does not depend on its position in the file. Follows
+`conf_add_server` and `conf_validate_server` in `src/nc_conf.c` of twemproxy 0.5.0.
 """
 
 from __future__ import annotations
@@ -12,10 +11,10 @@ from __future__ import annotations
 from collections.abc import Iterable
 from dataclasses import dataclass
 
-# Left out of a label, so that ketama agrees with the clients of memcached, whose port this is.
+# Omitted from a label so that ketama agrees with memcached clients.
 UNSAID_PORT = 11211
 PORT_MAX = 65535
-INT_MAX = 2**31 - 1  # what an int of C holds
+INT_MAX = 2**31 - 1  # the largest C int
 WEIGHT_MAX = INT_MAX
 
 _FORM = '"hostname:port:weight [name]"'
@@ -30,10 +29,10 @@ class Server:
     """One server of a pool.
 
     Attributes:
-        host: its host, or the path of its socket, which begins with a slash.
-        port: its port; 0 for a path.
-        weight: its share, as a whole number from 1 on.
-        name: the name that the file gives it, empty for none.
+        host: The host, or a Unix socket path starting with a slash.
+        port: The port, or 0 for a Unix socket.
+        weight: The server's relative share of the keys, an integer of at least 1.
+        name: The name from the config file, or empty.
     """
 
     host: str
@@ -43,33 +42,34 @@ class Server:
 
     @property
     def label(self) -> bytes:
-        """What is hashed of it: bytes, as they stand in the file."""
+        """The bytes that ketama hashes for this server, as written in the config file."""
         if self.name:
             return self.name.encode(errors="surrogateescape")
         if self.port == UNSAID_PORT:
             return self.host.encode(errors="surrogateescape")
-        # A path is followed by the colon, and by no port.
+        # A socket path gets the colon but no port.
         return f"{self.host}:{self.port or ''}".encode(errors="surrogateescape")
 
     @property
     def address(self) -> str:
-        """Where it listens: "host:port", or the path of its socket."""
+        """The server's address: "host:port" or a Unix socket path."""
         return f"{self.host}:{self.port}" if self.port else self.host
 
     def __str__(self) -> str:
-        """As it is written in the file."""
+        """Format the server as it is written in the config file."""
         return f"{self.address}:{self.weight}" + (f" {self.name}" if self.name else "")
 
     @classmethod
     def parse(cls, text: str) -> Server:
-        """Read "host:port:weight [name]" or "/path:weight [name]".
+        """Parse "host:port:weight [name]" or "/path:weight [name]".
 
-        It is taken apart from its end, as the original does, so that a host may have colons; a path
-        may not. A weight or a port that does not fit an int is refused, where the original counts
-        on with what is left.
+        The text is split from the right, as in twemproxy, so a host may contain colons but a path
+        may not. A weight or port that overflows a C int is rejected, whereas twemproxy wraps
+        around.
 
         Raises:
-            ValueError: it is none; the message is nutcracker's, without the directive before it.
+            ValueError: The text is invalid. The message is nutcracker's, without the directive
+                prefix.
         """
         address, _, name = text.rpartition(" ") if " " in text else (text, "", "")
         is_path = text.startswith("/")
@@ -88,20 +88,20 @@ class Server:
         if port is None or not (is_path or 0 < port <= PORT_MAX):
             raise ValueError(BAD_PORT)
         if not name and port_text != str(port) and not is_path and port != UNSAID_PORT:
-            # 07601 is the port 7601, but it is hashed as it was written.
+            # 07601 means port 7601, but it is hashed as written.
             name = f"{host}:{port_text}"
         return cls(host, port, weight, name)
 
 
 def in_order(servers: Iterable[Server]) -> tuple[Server, ...]:
-    """The servers as nutcracker numbers them: by length of the label, then by its bytes."""
+    """Sort servers as nutcracker numbers them: by label length, then by label bytes."""
     return tuple(sorted(servers, key=lambda server: (len(server.label), server.label)))
 
 
 def decimal(text: str) -> int | None:
-    """A number of decimal digits and nothing else, as nutcracker reads all of its; else None.
+    """Parse a string of only decimal digits, as nutcracker does; return None for anything else.
 
-    Of a long one the first digits, which show that it is too large for anything.
+    A very long number is cut to its first digits, which still exceed every limit.
     """
     if not (text.isascii() and text.isdigit()):
         return None

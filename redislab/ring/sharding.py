@@ -1,8 +1,8 @@
-"""What all ways of dividing keys have in common: owners, counts, and what a change moves.
+"""The base class of sharding schemes: key owners, key counts, and keys moved by a change.
 
-A `Sharding` has named nodes with weights and does not change: `add` and `remove` give another one,
-so that two can be compared. A key is hashed (`hashes.py`) and the hash has an owner; how it comes
-to it is what `Ring` (`ring.py`) and those in `others.py` differ in.
+A `Sharding` has named, weighted nodes and is immutable: `add` and `remove` return a new one, so the
+two can be compared. A key is hashed (`hashes.py`) and the hash is mapped to an owner. `Ring`
+(`ring.py`) and the schemes in `alternatives.py` differ only in that mapping.
 """
 
 from __future__ import annotations
@@ -21,17 +21,17 @@ from redislab.ring.servers import WEIGHT_MAX
 from redislab.ring.vectors import as_list, hashes_of
 
 Key = str | bytes
-# So many nodes are named where a sharding is printed.
+# The maximum number of nodes listed in a sharding's repr.
 SHOWN_MAX = 8
 
 
 @dataclass(frozen=True)
 class Moved:
-    """What became of keys when one sharding was put in the place of another.
+    """Counts of the keys that change owner when one sharding replaces another.
 
     Attributes:
-        keys: how many keys were looked at.
-        flows: how many went from one node to another: (from, to) to a count, most first.
+        keys: The number of keys examined.
+        flows: The number of keys moved for each (from, to) pair of nodes, largest first.
     """
 
     keys: int
@@ -39,12 +39,12 @@ class Moved:
 
     @property
     def moved(self) -> int:
-        """How many keys have another owner."""
+        """The number of keys that changed owner."""
         return sum(self.flows.values())
 
     @property
     def share(self) -> float:
-        """Which share of the keys that is, 0 to 1."""
+        """The fraction of the keys that changed owner, from 0 to 1."""
         return self.moved / self.keys if self.keys else 0.0
 
     def __str__(self) -> str:
@@ -52,24 +52,23 @@ class Moved:
 
 
 class Sharding:
-    """Nodes, and which of them has a key.
+    """An immutable assignment of keys to named nodes.
+
+    Each subclass sets its own `_table`, whose owners are indexes into `nodes`.
 
     Args:
-        nodes: their names, or a mapping of names to weights, which are whole numbers from 1 to
-            2**31 - 1.
-        hash: the name of the hash for keys, of `hashes.HASHES`.
-
-    Each kind has a table of its own, `_table`, whose owners are places in `nodes`.
+        nodes: Names, or a mapping of names to integer weights from 1 to 2**31 - 1.
+        hash: The name of a hash function in `hashes.HASHES`.
 
     Attributes:
-        nodes: the names, in the order given.
-        weights: name to weight.
-        hash: the name of the hash.
+        nodes: The names, in the order given.
+        weights: The weights by name.
+        hash: The name of the hash function.
 
     Raises:
-        ValueError: there is no node, one comes twice, a weight is too small or too large, or there
-            is no such hash.
-        TypeError: a name is not text, or a weight is no whole number.
+        ValueError: There are no nodes, a name is repeated, a weight is out of range, or the hash is
+            unknown.
+        TypeError: A name is not a string, or a weight is not an integer.
     """
 
     _table: Table
@@ -78,7 +77,7 @@ class Sharding:
         self,
         nodes: Iterable[str] | Mapping[str, int],
         *,
-        hash: str = DEFAULT_HASH,  # noqa: A002 - as nutcracker calls it
+        hash: str = DEFAULT_HASH,  # noqa: A002 - nutcracker's name for it
     ) -> None:
         self.weights: dict[str, int] = _weights_of(nodes)
         self.nodes: tuple[str, ...] = tuple(self.weights)
@@ -87,54 +86,54 @@ class Sharding:
         self._owners: Remembered[Key, str] = Remembered(self._search)
 
     def owner(self, key: Key) -> str:
-        """The node that has a key; text is hashed as UTF-8.
+        """Return the node that owns a key. Strings are hashed as UTF-8.
 
         Raises:
-            TypeError: the key is neither text nor bytes.
+            TypeError: The key is neither str nor bytes.
         """
         return self._owners[key]
 
     def owners(self, keys: Iterable[Key]) -> list[str]:
-        """The nodes that have these keys, in their order; quick for many of them.
+        """Return the owner of each key, in order. Optimized for many keys.
 
         Raises:
-            TypeError: one of them is no key, or they are a single one.
+            TypeError: A key has the wrong type, or a single key was passed instead of a list.
         """
         nodes = self.nodes
         return [nodes[index] for index in as_list(self.indexes(keys))]
 
     def indexes(self, keys: Iterable[Key]) -> Sequence[int]:
-        """Likewise as places in `nodes`: an array where numpy is installed, else a list."""
+        """Return each key's owner as an index into `nodes`, in a numpy array or else a list."""
         return self._table.owners_of(hashes_remembered(self.hash, list(several(keys))))
 
     def counts(self, keys: Iterable[Key]) -> dict[str, int]:
-        """How many of these keys each node has, 0 too; a key that comes twice counts twice."""
+        """Return the key count of every node, including zeros. A repeated key counts each time."""
         found = Counter(as_list(self.indexes(keys)))
         return {node: found[index] for index, node in enumerate(self.nodes)}
 
     def moved(self, other: Sharding, keys: Iterable[Key]) -> Moved:
-        """Which keys have another owner in another sharding, with which nodes in between."""
+        """Count the keys that have a different owner in `other`, by pair of nodes."""
         keys = list(several(keys))
         pairs = Counter(zip(self.owners(keys), other.owners(keys), strict=True))
         return Moved(len(keys), {pair: n for pair, n in pairs.most_common() if pair[0] != pair[1]})
 
     def add(self, node: str, weight: int = 1) -> Self:
-        """The same with one more node.
+        """Return a copy with one more node.
 
         Raises:
-            ValueError: it is there, or the weight is too small or too large.
-            TypeError: the name is not text, or the weight is no whole number.
+            ValueError: The node already exists, or the weight is out of range.
+            TypeError: The name is not a string, or the weight is not an integer.
         """
         if node in self.weights:
             raise ValueError(f"{node!r} is there already")
         return self._with({**self.weights, node: weight})
 
     def remove(self, node: str) -> Self:
-        """The same without a node.
+        """Return a copy without the given node.
 
         Raises:
-            KeyError: it is not there.
-            ValueError: it is the last.
+            KeyError: The node does not exist.
+            ValueError: It is the last node.
         """
         if node not in self.weights:
             raise KeyError(f"there is no node {node!r}; there are {', '.join(self.nodes)}")
@@ -152,7 +151,7 @@ class Sharding:
         return f"<{text}{count}>" if count else text
 
     def _repr_html_(self) -> str:
-        """The nodes as a table, for a notebook."""
+        """Render the nodes as an HTML table for a notebook."""
         heads, rows = self._shown()
         head = "".join(f"<th scope='col'>{escape(word)}</th>" for word in heads)
         body = "".join(
@@ -165,16 +164,16 @@ class Sharding:
         )
 
     def _shown(self) -> tuple[list[str], list[list[str]]]:
-        """What a notebook shows of it: the heads of columns, and rows."""
+        """Return the column headers and the rows of the notebook table."""
         rows = [[node, str(weight)] for node, weight in self.weights.items()]
         return ["node", "weight"], rows
 
     def _settings(self) -> dict[str, Any]:
-        """What it is made with beside its nodes, by the names of the arguments."""
+        """Return the constructor's keyword arguments, other than the nodes."""
         return {"hash": self.hash}
 
     def _with(self, weights: Mapping[str, int]) -> Self:
-        """The same with other nodes."""
+        """Return a sharding with the same settings and the given nodes."""
         return type(self)(weights, **self._settings())
 
     def _search(self, key: Key) -> str:
@@ -183,7 +182,7 @@ class Sharding:
 
 
 def encoded(key: Key) -> bytes:
-    """The bytes of a key; raises TypeError if it is none."""
+    """Return a key as bytes; raise TypeError if it is neither str nor bytes."""
     if isinstance(key, bytes):
         return key
     if isinstance(key, str):
@@ -194,22 +193,22 @@ def encoded(key: Key) -> bytes:
 hashes_remembered = RememberedLists(
     lambda name, keys: hashes_of(name, [encoded(key) for key in keys])
 )
-"""The hashes of keys, text or bytes, by the name of the hash."""
+"""Cached hashes of a list of str or bytes keys: call it with a hash name and the list."""
 
 
 def several(keys: Iterable[Key]) -> Iterable[Key]:
-    """Keys as they are; raises TypeError if they are a single one, whose letters would be taken."""
+    """Return `keys` unchanged; raise TypeError for a single key, which would iterate by letter."""
     if isinstance(keys, str | bytes):
         raise TypeError(f"keys are a list of keys, not the single one {keys!r}")
     return keys
 
 
 def within(number: int, most: int, what: str) -> int:
-    """A whole number, as a plain one, if it is from 1 to `most`.
+    """Return `number` as a plain int after checking that it is from 1 to `maximum`.
 
     Raises:
-        ValueError: it is outside; the message says of what.
-        TypeError: it is no whole number.
+        ValueError: The number is out of range. The message refers to it as `name`.
+        TypeError: The number is not an integer.
     """
     try:
         plain = index(number)
@@ -221,7 +220,7 @@ def within(number: int, most: int, what: str) -> int:
 
 
 def _weights_of(nodes: Iterable[str] | Mapping[str, int]) -> dict[str, int]:
-    """Name to weight, of nodes as they were given."""
+    """Validate the `nodes` argument and return the weights by name."""
     if isinstance(nodes, str | bytes):
         raise TypeError("nodes are a list of names, or a mapping of names to weights")
     weights: dict[str, int] = {}

@@ -1,11 +1,11 @@
-"""Many keys at once: their hashes and their owners, with numpy where it is installed.
+"""Vectorized hashing and owner lookup for many keys, using numpy if it is installed.
 
-Keys are laid side by side, a row each and filled up with zeros; those of one length then go through
-the arithmetic of `hashes.py` a column at a time. On the circle a table tells, for the first bits of
-a hash, where in the list of points to begin; from there it is mostly no step or one. All of it is
-done in blocks that fit the processor's cache. Without numpy the same functions give lists.
+Keys are laid out as the zero-padded rows of a matrix, and keys of equal length go through the
+arithmetic of `hashes.py` one column at a time. For the circle, an index on a hash's top bits gives
+the starting position in the list of points, which is usually at most one step from the result. The
+work is done in blocks that fit the CPU cache. Without numpy the same functions return lists.
 
-numpy is imported at the first use: a proxy, which has one key at a time, starts without it.
+numpy is imported on first use, so a proxy, which handles one key at a time, starts without it.
 """
 
 from __future__ import annotations
@@ -22,21 +22,21 @@ if TYPE_CHECKING:
     import numpy as np
     from numpy.typing import NDArray
 
-# Keys that are taken together, and how long one may be to be among them.
+# The number of keys per block, and the maximum length of a key that is vectorized.
 BLOCK_KEYS = 16_384
 KEY_BYTES_MAX = 256
-# Of fewer keys of a length each is hashed by itself, which is faster.
+# With fewer keys of one length than this, hashing them individually is faster.
 GROUP_MIN = 24
-# The first bits of a hash that the table of a circle is asked with.
+# The number of top hash bits that index a circle's table.
 TABLE_BITS = 16
-# If more points than that have the same first bits, it is searched by halving.
+# If more points than this share their top bits, binary search is used instead.
 STEPS_MAX = 16
 HASH_BITS = 32
 
 
 @cache
 def has_numpy() -> bool:
-    """Whether numpy is there."""
+    """Return whether numpy is installed."""
     try:
         import numpy as np
     except ImportError:
@@ -45,19 +45,19 @@ def has_numpy() -> bool:
 
 
 def as_list(numbers: Sequence[int]) -> list[int]:
-    """Numbers that may be an array as a list of plain ones."""
+    """Convert a list or numpy array to a list of plain ints."""
     return numbers if isinstance(numbers, list) else cast("NDArray[np.int64]", numbers).tolist()
 
 
 def hashes_of(name: str, keys: Sequence[bytes]) -> Sequence[int]:
-    """The hashes of many keys, in their order; that of an empty key is 0, as in a pool.
+    """Return the hashes of many keys, in order. An empty key hashes to 0, as in a pool.
 
     Args:
-        name: of the hash; ValueError if there is none of that name.
-        keys: any number of them.
+        name: The name of the hash function. An unknown name raises ValueError.
+        keys: Any number of keys.
 
     Returns:
-        An array of unsigned 32-bit numbers, or a list without numpy.
+        An array of unsigned 32-bit integers, or a list without numpy.
     """
     function = hash_named(name)
     if not has_numpy():
@@ -96,7 +96,7 @@ def _hashes_of_block(name: str, keys: Sequence[bytes]) -> NDArray[np.uint32]:
     is_left = lengths > 0
     if len(groups):
         width = -(-int(groups[-1]) // 4) * 4
-        # What is longer is cut here, and left for below.
+        # Longer keys are truncated here and hashed individually below.
         matrix = np.array(keys, f"S{width}").view(np.uint8).reshape(len(keys), width)
         for length in groups.tolist():
             rows = lengths == length
@@ -109,9 +109,9 @@ def _hashes_of_block(name: str, keys: Sequence[bytes]) -> NDArray[np.uint32]:
 
 
 def _rows_of_one_length(keys: Sequence[bytes]) -> NDArray[np.uint8] | None:
-    """A row for each key with a zero after it, if all are as long as the first and have no zero.
+    """Return one NUL-terminated row per key, or None if lengths differ or a key contains NUL.
 
-    To ask each for its length would take longer than all that is done with them afterwards.
+    Calling len() on every key would take longer than all the remaining work.
     """
     import numpy as np
 
@@ -124,7 +124,7 @@ def _rows_of_one_length(keys: Sequence[bytes]) -> NDArray[np.uint8] | None:
 
 
 def _hashes_of_length(name: str, matrix: NDArray[np.uint8], length: int) -> NDArray[np.uint32]:
-    """The hashes of keys of one length, a row each; there may be zeros after it."""
+    """Hash keys of equal length, given as one row each with optional zero padding."""
     import numpy as np
 
     if name in BY_WORDS:
@@ -135,18 +135,18 @@ def _hashes_of_length(name: str, matrix: NDArray[np.uint8], length: int) -> NDAr
         columns = list(np.ascontiguousarray(words.T).astype(np.uint32, copy=False))
         values = BY_WORDS[name](columns, length)
     else:
-        # As signed characters, each as a word of 32 bits.
+        # Signed chars, each widened to a 32-bit word.
         characters = np.ascontiguousarray(matrix[:, :length].T).view(np.int8).astype(np.uint32)
         values = BY_CHARACTERS[name](characters)
     return cast("NDArray[np.uint32]", values)
 
 
 class Circle:
-    """The points of a continuum as arrays, for many hashes at once.
+    """A continuum stored as numpy arrays, for looking up many hashes at once.
 
     Args:
-        places: where the points are, in order.
-        owners: whose they are.
+        places: The positions of the points, in ascending order.
+        owners: The owner index of each point.
     """
 
     __slots__ = ("_first", "_owners", "_places", "_steps")
@@ -154,7 +154,7 @@ class Circle:
     def __init__(self, places: Sequence[int], owners: Sequence[int]) -> None:
         import numpy as np
 
-        # One more point that no hash is beyond; its owner is that of the first.
+        # Add a sentinel point that no hash exceeds, owned by the first point's owner.
         self._places = np.array([*places, 2**HASH_BITS - 1], np.uint32)
         self._owners = np.array([*owners, *owners[:1]], np.int32)
         begins = np.arange(2**TABLE_BITS, dtype=np.uint32) << (HASH_BITS - TABLE_BITS)
@@ -163,7 +163,7 @@ class Circle:
         self._steps = int(np.diff(first, append=len(places)).max())
 
     def owners_of(self, values: Sequence[int]) -> Sequence[int]:
-        """Whose these hashes are, an array; raises IndexError if there is no point at all."""
+        """Return the owners of the hashes as an array; raise IndexError if there are no points."""
         import numpy as np
 
         hashes = np.asarray(values, np.uint32)
@@ -183,12 +183,12 @@ class Circle:
 def slot_owners(
     ends: Sequence[int], numbers: Sequence[int], values: Sequence[int]
 ) -> Sequence[int]:
-    """Whose slots these hashes fall into, an array.
+    """Return the owners of the modula slots that the hashes fall into, as an array.
 
     Args:
-        ends: of each owner the slot after its last.
-        numbers: of each owner the number.
-        values: the hashes.
+        ends: For each owner, the slot after its last one.
+        owners: The owner indexes.
+        values: The hashes.
     """
     import numpy as np
 

@@ -1,1 +1,1 @@
-"""Bytes in, values out: the formats of the wire, with no time, no sockets and no nodes in them."""
+"""Encoders and parsers for Redis's wire and file formats, with no clocks, sockets or nodes."""

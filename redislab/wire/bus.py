@@ -1,15 +1,16 @@
-"""Messages of the cluster bus: bytes in, values out.
+"""Encode and decode the messages of the Redis Cluster bus.
 
-The nodes of a Redis Cluster talk to each other on a port of their own, in a binary protocol. Every
-message begins with the same header of 2,256 bytes, in which its sender tells all about itself; what
-follows depends on the kind. Integers are big-endian. The layout is that of `clusterMsg` in
-`src/cluster.h` of Redis 7.0, and each offset is asserted below.
+Cluster nodes talk to each other in a binary protocol on a separate port. Every message starts with
+the same 2,256-byte header, which describes the sender; the body depends on the message type.
+Integers are big-endian. The layout is that of `clusterMsg` in `src/cluster.h` of Redis 7.0, and
+each offset is asserted below.
 
-Slots travel as a bit map. Here they are an integer whose bit `n` stands for slot `n`: its own
-operators unite, compare and count sets of slots.
+Slots are sent as a bitmap. Here they are an integer whose bit `n` represents slot `n`, so integer
+operations give the union, comparison and size of slot sets.
 
-A simulated cluster spends most of its time here. So the values are named tuples, which are made
-several times faster than frozen dataclasses, and the parts that pings repeat are converted once.
+A simulated cluster spends most of its time in this module. The values are therefore named tuples,
+which are several times faster to create than frozen dataclasses, and the parts that repeat between
+pings are cached.
 """
 
 from __future__ import annotations
@@ -22,12 +23,12 @@ from typing import NamedTuple
 
 SLOTS = 16384
 NAME_LENGTH = 40
-"""A node's name (its id): so many hexadecimal digits."""
+"""The number of hexadecimal digits in a node name (its ID)."""
 
 HEADER_BYTES = 2256
 GOSSIP_BYTES = 104
 MESSAGE_BYTES_MAX = 1 << 30
-"""No message of the bus is as long; Redis takes whatever length is announced."""
+"""An upper bound that no real bus message reaches. Redis accepts any declared length."""
 
 _SIGNATURE = b"RCmb"
 _VERSION = 1
@@ -35,7 +36,7 @@ _SLOT_BYTES = SLOTS // 8
 
 
 class Kind(IntEnum):
-    """What a message is for."""
+    """The type of a cluster bus message."""
 
     PING = 0
     PONG = 1
@@ -51,14 +52,14 @@ class Kind(IntEnum):
 
     @property
     def label(self) -> str:
-        """Its name in CLUSTER INFO and in the log."""
+        """The type's name in CLUSTER INFO and in the log."""
         return self.name.lower().replace("auth_request", "auth-req").replace("_", "-")
 
 
 class Flag:
-    """What a node is, and how it seems to be: bits of a number.
+    """The bit flags for a node's role and state (`CLUSTER_NODE_*` in Redis).
 
-    Plain numbers, for they are asked for at every look at every node.
+    These are plain integers rather than an enum, because they are tested very frequently.
     """
 
     MASTER = 1
@@ -74,7 +75,7 @@ class Flag:
 
 
 class Mark:
-    """What a message says of itself, in the first of its three bytes of flags."""
+    """The message flags, stored in the first of the header's three `mflags` bytes."""
 
     PAUSED = 1
     FORCE_ACK = 2
@@ -82,23 +83,23 @@ class Mark:
 
 
 class ExtensionType(IntEnum):
-    """What stands behind the gossip of a message; 7.0 knows one type, later versions more."""
+    """The type of an extension after the gossip section. Redis 7.0 has one, later versions more."""
 
     HOSTNAME = 0
 
 
 class Gossip(NamedTuple):
-    """What a ping, a pong or a meet says of a node that is neither its sender nor its receiver.
+    """A gossip entry: what a PING, PONG or MEET reports about a third node.
 
     Attributes:
-        name: of the node.
-        ping_sent: when its sender sent a ping that is not answered; seconds since the epoch, or 0.
-        pong_received: when its sender had the last pong, likewise.
-        host: its address; empty if that is not known.
-        port: for clients.
-        bus_port: for other nodes.
-        flags: `Flag`, as its sender sees it.
-        plain_port: for clients without TLS, in a cluster that has it; else 0.
+        name: The node's name.
+        ping_sent: When the sender sent a still unanswered ping, in seconds since the epoch, or 0.
+        pong_received: When the sender received the last pong, in the same form.
+        host: The node's address, or empty if unknown.
+        port: The client port.
+        bus_port: The cluster bus port.
+        flags: The node's `Flag` bits, as the sender sees them.
+        plain_port: The non-TLS client port in a TLS cluster, otherwise 0.
     """
 
     name: str
@@ -112,20 +113,20 @@ class Gossip(NamedTuple):
 
 
 class Header(NamedTuple):
-    """What each message tells of its sender.
+    """The header of every message, which describes the sender.
 
     Attributes:
-        sender: its name.
-        flags: `Flag`, as it sees itself.
-        master: the name of its master; empty for a master.
-        slots: that it serves; of a replica those of its master.
-        current_epoch: the greatest epoch that it knows.
-        config_epoch: of its slots; of a replica that of its master.
-        offset: how far it is in the replication stream.
-        host: its address; empty if the receiver is to take it from the connection.
-        port, bus_port, plain_port: as in `Gossip`.
-        is_ok: whether it takes the cluster to be up.
-        marks: `Mark`.
+        sender: The sender's name.
+        flags: The sender's own `Flag` bits.
+        master: The name of the sender's master, or empty for a master.
+        slots: The slots that the sender serves; for a replica, its master's.
+        current_epoch: The greatest epoch that the sender knows.
+        config_epoch: The epoch of the sender's slots; for a replica, its master's.
+        offset: The sender's replication offset.
+        host: The sender's address, or empty if the receiver should take it from the connection.
+        port, bus_port, plain_port: As in `Gossip`.
+        is_ok: Whether the sender considers the cluster to be up.
+        marks: The `MessageFlag` bits.
     """
 
     sender: str
@@ -144,7 +145,7 @@ class Header(NamedTuple):
 
 
 class Update(NamedTuple):
-    """Whose some slots are by a newer configuration: the body of an UPDATE."""
+    """The body of an UPDATE: a node's slots according to a newer configuration."""
 
     name: str
     config_epoch: int
@@ -152,16 +153,16 @@ class Update(NamedTuple):
 
 
 class Message(NamedTuple):
-    """One message.
+    """A cluster bus message.
 
     Attributes:
-        kind: a `Kind`, or the number of one that is not known here.
-        header: of its sender.
-        gossip: of other nodes (PING, PONG, MEET).
-        hostname: that the sender announces (the same).
-        about: the name of the node that has failed (FAIL).
-        channel, payload: what was published (PUBLISH, PUBLISHSHARD).
-        update: whose slots are whose (UPDATE).
+        kind: A `Kind`, or the number of an unknown type.
+        header: The description of the sender.
+        gossip: The entries about other nodes (PING, PONG, MEET).
+        hostname: The hostname that the sender announces (PING, PONG, MEET).
+        about: The name of the failed node (FAIL).
+        channel, payload: The published message (PUBLISH, PUBLISHSHARD).
+        update: The newer slot assignment (UPDATE).
     """
 
     kind: int
@@ -175,11 +176,11 @@ class Message(NamedTuple):
 
 
 class BusError(Exception):
-    """What came cannot be a message of the bus: the connection is of no use any more."""
+    """The byte stream is not the cluster bus protocol, so the connection is unusable."""
 
 
 class InvalidError(Exception):
-    """A message that cannot be: nothing of it is believed. The text is for the log."""
+    """A malformed message, which is ignored entirely. The error text is for the log."""
 
 
 # signature, length, version, port, kind, count, epochs, offset, sender, slots, master, host,
@@ -217,24 +218,24 @@ _HOST = re.compile(rb"[0-9A-Za-z.:%_-]*")
 _WITH_GOSSIP = {int(kind): kind for kind in (Kind.PING, Kind.PONG, Kind.MEET)}
 _PUBLISHED = frozenset({Kind.PUBLISH, Kind.PUBLISHSHARD})
 _BARE = frozenset({Kind.AUTH_REQUEST, Kind.AUTH_ACK, Kind.MFSTART})
-# Gossip of as many nodes as can be counted, and what later versions put behind it.
+# The maximum number of gossip entries, plus room for the extensions of later versions.
 _SHORT_MAX = HEADER_BYTES + 65535 * GOSSIP_BYTES + (1 << 20)
 _ALWAYS_SHORT = frozenset(Kind) - _PUBLISHED - {Kind.MODULE}
-_KIND_AT = 13  # the last of its two bytes
+_KIND_AT = 13  # the second of the type's two bytes
 
 
 # -- writing ---------------------------------------------------------------------------------------
 
 
 def encode(message: Message) -> bytes:
-    """The bytes of a message."""
+    """Encode a message."""
     header, marks, extensions = message.header, message.header.marks, 0
     body = b""
     if message.kind in _WITH_GOSSIP:
         body = b"".join(map(_gossip_entry, message.gossip))
         if message.hostname:
             name = message.hostname.encode("utf-8", "surrogateescape")
-            room = (len(name) // 8 + 1) * 8  # a zero at its end, and then up to a multiple of 8
+            room = (len(name) // 8 + 1) * 8  # NUL-terminated and padded to a multiple of 8
             body += _EXTENSION.pack(_EXTENSION.size + room, ExtensionType.HOSTNAME)
             body += name.ljust(room, b"\0")
             marks, extensions = marks | Mark.EXTENSIONS, 1
@@ -294,22 +295,22 @@ def _map(slots: int) -> bytes:
 
 
 class BusReader:
-    """Takes the stream of a connection apart."""
+    """An incremental splitter of a bus connection's byte stream into messages."""
 
     def __init__(self) -> None:
         self._buffer = bytearray()
 
     @property
     def missing(self) -> int:
-        """How many bytes of a message have yet to come, as far as that is known."""
+        """The number of bytes still missing from the current message, as far as is known."""
         length = int.from_bytes(self._buffer[4:8], "big") if len(self._buffer) >= 8 else 8
         return length - len(self._buffer) if self._buffer else 0
 
     def feed(self, data: bytes) -> list[bytes]:
-        """The messages that are complete, each as its bytes.
+        """Add a chunk and return the raw bytes of each completed message.
 
         Raises:
-            BusError: the stream is none of the bus.
+            BusError: The stream has a bad signature or length.
         """
         buffer = self._buffer
         is_whole = not buffer and HEADER_BYTES <= len(data) <= MESSAGE_BYTES_MAX
@@ -332,16 +333,16 @@ class BusReader:
 
 
 def kind_of(data: bytes | bytearray) -> int:
-    """What a message says that it is for, before anything else of it is believed."""
+    """Return a raw message's declared type, without validating the message."""
     return data[_KIND_AT - 1] << 8 | data[_KIND_AT]
 
 
 def decode(data: bytes) -> Message:
-    """Read one message.
+    """Decode one message.
 
     Raises:
-        InvalidError: it is of another version of the protocol, is not as long as it says, does not
-            hold what its kind has to, or has names that no node can have.
+        InvalidMessageError: The protocol version is different, the length is wrong for the message
+            type or its content, or a node or host name is invalid.
     """
     (
         _,
@@ -464,7 +465,7 @@ def _check_length(kind: Kind, length: int, expected: int) -> None:
 
 @lru_cache(maxsize=4096)
 def _name(field: bytes) -> str:
-    """The name of a node, or nothing; what is anything else would spoil `nodes.conf`."""
+    """Decode a node name, or "" if unset. Reject anything that would corrupt `nodes.conf`."""
     if field == _NO_NAME:
         return ""
     if not _NAME.fullmatch(field):
@@ -474,7 +475,7 @@ def _name(field: bytes) -> str:
 
 @lru_cache(maxsize=4096)
 def _host(field: bytes) -> str:
-    """An address or a host's name, a string of C in a field that may be longer."""
+    """Decode an address or hostname, stored as a C string in a possibly longer field."""
     text = field.partition(b"\0")[0]
     if not _HOST.fullmatch(text):
         raise InvalidError(f"Received a message that names a host {text!r}.")

@@ -1,4 +1,7 @@
-"""Replies as redis-cli shows them to a person (`cliFormatReplyTTY` in `src/redis-cli.c`, 7.0)."""
+"""Format replies as redis-cli does on a terminal (`cliFormatReplyTTY` in Redis 7.0).
+
+Follows `src/redis-cli.c`.
+"""
 
 from __future__ import annotations
 
@@ -11,7 +14,7 @@ _ESCAPES = {0x5C: "\\\\", 0x22: '\\"', 10: "\\n", 13: "\\r", 9: "\\t", 7: "\\a",
 _EMPTY = {"*": "(empty array)", "%": "(empty hash)", "~": "(empty set)", ">": "(empty push)"}
 _SEPARATORS = {"~": "~", "%": "#"}
 
-# Commands whose text is printed as it is: it is a report, made to be read.
+# Commands whose reply is a human-readable report, which is printed raw.
 _RAW_COMMANDS = frozenset(
     {
         "info",
@@ -32,11 +35,11 @@ _RAW_COMMANDS = frozenset(
 
 
 def format_reply(reply: Reply, argv: Sequence[bytes] = ()) -> str:
-    """What redis-cli prints for a reply, without the last line end.
+    """Return what redis-cli prints for a reply, without the final newline.
 
     Args:
-        reply: the reply.
-        argv: the request, which decides whether a text is quoted or printed as it is.
+        reply: The reply.
+        argv: The request, which determines whether text is quoted or printed raw.
     """
     words = [word.decode("utf-8", "replace").lower() for word in argv[:2]]
     raw = " ".join(words[:1]) in _RAW_COMMANDS or " ".join(words) in _RAW_COMMANDS
@@ -46,7 +49,7 @@ def format_reply(reply: Reply, argv: Sequence[bytes] = ()) -> str:
 
 
 def quote(data: bytes) -> str:
-    r"""Bytes in double quotes with `\xHH` for what cannot be printed."""
+    r"""Return bytes in double quotes, with `\xHH` for unprintable ones."""
     return '"' + "".join(_escape(byte) for byte in data) + '"'
 
 
@@ -57,7 +60,7 @@ def _escape(byte: int) -> str:
 
 
 def _strip_format(reply: Reply) -> bytes:
-    """The text of a reply; that of a verbatim string without its `txt:`."""
+    """Return a reply's text, without the `txt:` prefix of a verbatim string."""
     text = reply.text or b""
     return text[4:] if reply.kind == replies.VERBATIM else text
 
@@ -85,7 +88,7 @@ def _format(reply: Reply, prefix: str) -> str:
 
 
 def _takes_lines(reply: Reply) -> bool:
-    """Whether a reply takes more than one line, so that it begins on a line of its own."""
+    """Return whether a reply spans several lines, and so starts on its own line."""
     if not reply.items:
         return False
     single = 2 if reply.kind == replies.MAP else 1

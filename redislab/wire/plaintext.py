@@ -1,9 +1,9 @@
-"""Text as people save it, made plain: configuration files, ACL files, scenarios.
+"""Normalize the encoding of hand-edited text: config files, ACL files and scenarios.
 
-Notepad puts a byte-order mark before a text, PowerShell writes UTF-16 and appends it to files that
-are none, old editors end lines with a carriage return, and web pages and word processors have
-blanks and quotation marks that only look like the right ones. Every reader of such a file calls
-`plain_text` first, and `odd_quotes` on the lines that it takes.
+Notepad adds a byte-order mark, PowerShell writes UTF-16 and appends it to files in other encodings,
+old editors end lines with a carriage return, and web pages and word processors use look-alike
+spaces and quotation marks. Every parser of such a file first calls `normalize_text`, and then
+`find_smart_quotes` on the lines that it uses.
 """
 
 from __future__ import annotations
@@ -12,7 +12,7 @@ import codecs
 import re
 from typing import Final, NamedTuple
 
-# UTF-32 first: its mark begins with that of UTF-16.
+# UTF-32 comes first because its BOM starts with the UTF-16 BOM.
 _MARKS: Final = (
     (codecs.BOM_UTF8, "utf-8"),
     (codecs.BOM_UTF32_LE, "utf-32-le"),
@@ -20,29 +20,30 @@ _MARKS: Final = (
     (codecs.BOM_UTF16_LE, "utf-16-le"),
     (codecs.BOM_UTF16_BE, "utf-16-be"),
 )
-# The same marks in a text that was read as if it were of Windows's code page.
+# The same BOMs in text that was wrongly decoded as Windows-1252.
 _MISREAD_MARKS: Final = ("ï»¿", "ÿþ", "þÿ")
-_QUOTES: Final = "“”„‟‘’‚‛«»"  # noqa: RUF001 - these are what it is about
+_QUOTES: Final = "“”„‟‘’‚‛«»"  # noqa: RUF001 - the look-alikes are intended
 _QUOTED: Final = r""""(?:\\.|[^"\\\n])*"|'(?:\\.|[^'\\\n])*'"""
-# What is quoted stays as it is; else line ends, blanks and what cannot be seen are told apart.
+# Quoted text is left unchanged. Elsewhere, match Unicode line breaks, spaces and invisible
+# characters.
 _PIECES: Final = re.compile(
     rf"{_QUOTED}|(?P<end>[\x85\u2028\u2029])|(?P<blank>[\xa0\u1680\u2000-\u200a\u202f\u205f\u3000])"
     r"|(?P<unseen>[\u200b\u200e\u200f\u202a-\u202e\u2060\u2066-\u2069\ufeff])"
 )
-# What a log says of a line whose bytes are taken all the same, for they may be a password.
+# The log warning for a non-UTF-8 line, which is still accepted because it may hold a password.
 NOT_UTF8: Final = (
     "is not UTF-8 text. Its bytes are taken as they are; clients that send UTF-8 send others. "
     "Save the file as UTF-8."
 )
-_PADDING: Final = re.compile(rb"\0+(?=[\r\n]|\Z)")  # of texts that were fields of a fixed width
+_PADDING: Final = re.compile(rb"\0+(?=[\r\n]|\Z)")  # the padding of fixed-width fields
 _AROUND: Final = re.compile(rf"""(?<![^\s>=:])(["'{_QUOTES}])(.*?)(["'{_QUOTES}])(?=\s|$)""")
 
 
 class TextError(ValueError):
-    """A text in no encoding that can be told.
+    """The text's encoding cannot be determined.
 
     Attributes:
-        line: where that begins, from 1 on.
+        line: The line where the problem starts, counting from 1.
     """
 
     def __init__(self, line: int) -> None:
@@ -51,20 +52,20 @@ class TextError(ValueError):
 
 
 def plain_text(data: bytes | str) -> bytes:
-    r"""A text in UTF-8, without a mark, its lines ended by `\n` and its words parted by spaces.
+    r"""Convert text to UTF-8 without a BOM, with `\n` line ends and ordinary spaces.
 
-    Bytes that are no UTF-8 stay as they are, for a password may have any. So does what stands in
-    straight quotes.
+    Bytes that are not valid UTF-8 are kept, because a password may contain any bytes. Text in
+    straight quotes is also left unchanged.
 
     Args:
-        data: the bytes of a file, or what somebody has read from one.
+        data: The bytes of a file, or text already read from one.
 
     Raises:
-        TextError: a part of it is in another encoding than the rest.
+        TextError: Part of the text has a different encoding from the rest.
     """
     if isinstance(data, str):
         encoding = "cp1252" if data.startswith(_MISREAD_MARKS) else "utf-8"
-        # What a browser makes of the mark of UTF-16.
+        # A browser turns the UTF-16 BOM into two replacement characters.
         data = data.removeprefix("\ufffd\ufffd").encode(encoding, "surrogateescape")
     data = _decoded(data).replace(b"\r\n", b"\n").replace(b"\r", b"\n")
     if data.isascii():
@@ -85,8 +86,8 @@ def _decoded(data: bytes) -> bytes:
         return _recoded(data, "utf-16-be", 1)
     if b"\0" not in data:
         return data
-    # PowerShell's >> appends UTF-16 to whatever there is: from the first character with a zero
-    # in its upper half, which is the first of all in a file that has nothing else.
+    # PowerShell's >> appends UTF-16 to any file. That part starts at the first character whose high
+    # byte is zero, which is the very first character if the whole file is UTF-16.
     begin = data.index(b"\0") - 1
     head, tail = data[:begin], data[begin:]
     if tail.count(b"\0") * 4 > len(tail):
@@ -109,7 +110,7 @@ def _recoded(data: bytes, encoding: str, line: int) -> bytes:
 
 
 def is_utf8(line: bytes) -> bool:
-    """Whether a plain line has no bytes of another encoding."""
+    """Return whether a normalized line is valid UTF-8."""
     try:
         line.decode()
     except UnicodeDecodeError:
@@ -118,7 +119,7 @@ def is_utf8(line: bytes) -> bool:
 
 
 def check_utf8(text: bytes) -> None:
-    """Raises TextError for a plain text that still has bytes of another encoding."""
+    """Raise TextError if normalized text is not valid UTF-8."""
     try:
         text.decode()
     except UnicodeDecodeError as failure:
@@ -129,9 +130,9 @@ class OddQuotes(NamedTuple):
     """Typographic quotation marks around a value.
 
     Attributes:
-        column: where they open, from 1 on.
-        value: what stands between them.
-        reason: what is wrong, with the character's number.
+        column: The column of the opening mark, counting from 1.
+        value: The text between the marks.
+        reason: The error text, including the character's code point.
     """
 
     column: int
@@ -140,9 +141,9 @@ class OddQuotes(NamedTuple):
 
 
 def odd_quotes(line: bytes) -> OddQuotes | None:
-    """The first value of a plain line that stands in typographic quotation marks, if any.
+    """Return the first value in typographic quotation marks in a normalized line, if any.
 
-    They are no quotes to any program, so they would be part of a password, say.
+    No program treats these as quotes, so they would become part of a password, for example.
     """
     if line.isascii():
         return None
@@ -157,10 +158,10 @@ def odd_quotes(line: bytes) -> OddQuotes | None:
 
 
 def odd_quote(line: str) -> str:
-    """The first typographic quotation mark of a line, as `named` has it, or an empty text."""
+    """Return a line's first typographic quotation mark with its code point, or "" if none."""
     return next((named(char) for char in line if char in _QUOTES), "")
 
 
 def named(char: str) -> str:
-    """A character with its number, for those that look like others."""
+    """Format a character with its code point, to distinguish it from look-alikes."""
     return f"{char} (U+{ord(char):04X})"

@@ -1,8 +1,8 @@
-"""Replies: a server's bytes in, typed values out.
+"""Parse a server's RESP replies into typed values.
 
-Unlike a client library, which turns replies into Python values, this parser keeps what the wire
-said: a status is not a bulk string, a null array is not a null. The command line, the views and the
-tests that hold our server against the real one need that difference.
+Unlike a client library, which converts replies to Python values, this parser keeps the wire types:
+a status is not a bulk string, and a null array is not a null. The command line, the views and the
+tests that compare our server with real Redis need that distinction.
 
 Grammar: https://redis.io/docs/reference/protocol-spec/ .
 """
@@ -12,7 +12,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
-# Type bytes, by the name the specification gives them.
+# Type bytes, named as in the specification.
 STATUS: Final = "+"
 ERROR: Final = "-"
 INTEGER: Final = ":"
@@ -35,13 +35,13 @@ _TEXTS = frozenset({BULK, BULK_ERROR, VERBATIM})
 
 @dataclass(frozen=True, slots=True)
 class Reply:
-    """One reply.
+    """One RESP reply.
 
     Attributes:
-        kind: its type byte, as a character.
-        text: of a line or a text, its bytes; None for a null bulk string.
-        items: of an aggregate, its elements (for a map, keys and values in turn); None for a null
-            array and for what is no aggregate.
+        kind: The type byte, as a character.
+        text: The bytes of a simple or bulk value, or None for a null bulk string.
+        items: The elements of an aggregate (alternating keys and values for a map), or None for a
+            null array or a non-aggregate.
     """
 
     kind: str
@@ -50,31 +50,31 @@ class Reply:
 
     @property
     def is_null(self) -> bool:
-        """Whether it is a null of any protocol."""
+        """Whether the reply is a RESP2 or RESP3 null."""
         return self.text is None and self.items is None
 
     @property
     def is_error(self) -> bool:
-        """Whether it is an error."""
+        """Whether the reply is an error."""
         return self.kind in {ERROR, BULK_ERROR}
 
 
 class ReplyParser:
-    """Turns a server's bytes, cut anywhere, into replies."""
+    """An incremental parser from a server's bytes to replies."""
 
     def __init__(self) -> None:
         self._buffer = bytearray()
 
     @property
     def buffered(self) -> int:
-        """How many bytes of an incomplete reply are held."""
+        """The number of buffered bytes of an incomplete reply."""
         return len(self._buffer)
 
     def feed(self, data: bytes) -> list[Reply]:
-        """Add a chunk; return the replies that are now complete.
+        """Add a chunk and return the completed replies.
 
         Raises:
-            ValueError: the bytes are no RESP.
+            ValueError: The bytes are not valid RESP.
         """
         self._buffer += data
         replies = []
@@ -87,7 +87,7 @@ class ReplyParser:
 
 
 def _parse(buffer: bytearray, position: int) -> tuple[Reply, int] | None:
-    """The reply at a position and where the next begins, or None if it is not all there."""
+    """Return the reply at a position and the next position, or None if it is incomplete."""
     end = buffer.find(b"\r\n", position)
     if end < 0:
         return None

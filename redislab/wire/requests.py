@@ -1,15 +1,15 @@
-"""Requests: bytes from a client in, commands as lists of bytes out.
+"""Parse a client's RESP requests into commands, as lists of bytes.
 
-A client sends either a RESP array of bulk strings or, for a person with telnet, one line of words
-(the inline form). `RequestParser` takes both, in pieces cut anywhere, and refuses what Redis
-refuses with the words Redis uses (`processMultibulkBuffer` and `processInlineBuffer` in
+A client sends either a RESP array of bulk strings or, as a person using telnet would, one line of
+words (an inline command). `RequestParser` accepts both, split at any byte, and rejects what Redis
+rejects with the same messages (`processMultibulkBuffer` and `processInlineBuffer` in
 `src/networking.c` of Redis 7.0).
 
-Where hiredis is installed a chunk of whole, well-formed commands goes through its C parser. That
-parser reads any RESP value, so its result is taken only when a count of the signs shows that there
-was nothing but bulk strings in the chunk; everything else goes to the parser written here, which is
-the authority. One short command, which is what a client without a pipeline sends, needs neither:
-it is split at its line ends, in a third of the time.
+If hiredis is installed, a chunk of complete, well-formed commands goes through its C parser. That
+parser accepts any RESP value, so its result is used only if counting the type markers shows that
+the chunk held nothing but bulk strings. Everything else goes to the Python parser here, which is
+authoritative. A single short command, as sent by a client without pipelining, needs neither: it is
+split at its line ends, in a third of the time.
 """
 
 from __future__ import annotations
@@ -25,47 +25,47 @@ except ImportError:  # hiredis is optional: the parser below is complete without
     Reader = None  # type: ignore[assignment, misc]
     HiredisError = Exception  # type: ignore[assignment, misc]
 
-# Limits of Redis 7.0, all in bytes but the first two, which are counts of arguments.
+# The limits of Redis 7.0. The first two are argument counts and the rest are bytes.
 MULTIBULK_COUNT_MAX: Final = 2**31 - 1
 UNAUTHENTICATED_COUNT_MAX: Final = 10
 UNAUTHENTICATED_BULK_MAX: Final = 16384
 INLINE_MAX: Final = 64 * 1024
 BULK_MAX_DEFAULT: Final = 512 * 1024 * 1024
 
-# hiredis makes room for the whole array as soon as it reads its length: a client that announces
-# a billion arguments must not get there.
+# hiredis allocates the whole array as soon as it reads the length, so a request that declares a
+# billion arguments must not reach it.
 _MANY_ARGUMENTS = re.compile(rb"\*[0-9]{6}").search
-# As in `has_other_types`. A map has line ends to spare, which can make up for one that is missing
-# before it: it need not be at the beginning of a line.
-# Each begins with one fixed byte, which is searched for much faster than one of several.
+# Patterns for `has_other_types`. A map has spare line ends that can make up for a missing one
+# before it, so it need not be at the start of a line. Each pattern starts with one fixed byte,
+# which is much faster to search for than a character class.
 _OTHER_LINE = re.compile(rb"\n[=~>]").search
 _MAP = re.compile(rb"%[0-9]+\r").search
 _ATTRIBUTE = re.compile(rb"\|[0-9]+\r").search
-# Inline requests without a quote or a rare kind of space: plain splitting reads them right.
+# Inline requests without quotes or unusual whitespace, which a plain split parses correctly.
 _PLAIN_INLINE = re.compile(rb"(?:[\w :.,/@=+\-]*+\r?\n)++").fullmatch
-# A number, as no request has one: a reader that gives it back has come to the end of a chunk.
+# A sentinel integer, which no request contains. If hiredis returns it, it consumed the whole chunk.
 END_MARK = b":1\r\n"
-# What a reader says when no value is whole; False, as it has it by itself, is equal to a 0.
+# What hiredis returns for an incomplete value. Its default, False, would compare equal to 0.
 NOT_WHOLE = object()
 _HEX = b"0123456789abcdefABCDEF"
-# A line of words that bytes.split tells apart as Redis does, as nearly all are.
+# Matches a line that bytes.split splits as Redis does, as nearly all lines are.
 _is_plain = re.compile(rb"[^\"'\0\v\f]*").fullmatch
 _ESCAPES = {b"n": b"\n", b"r": b"\r", b"t": b"\t", b"b": b"\b", b"a": b"\a"}
 
 
-# The system hands over no more than so much at a time, or somewhat more.
+# The operating system delivers about this much, or somewhat more, per read.
 _LARGE_CHUNK = 16 * 1024
 _SHORT_CHUNK = 256
-# The line that announces a bulk string, by its length; the pieces of a request, by its first line.
+# Bulk string headers by length, and the number of split pieces by a request's first line.
 _BULK_LINES = [b"$%d" % length for length in range(_SHORT_CHUNK)]
 _PIECES = {b"*%d" % count: 2 * count + 2 for count in range(1, 10)}
 
 
 def has_other_types(data: bytes) -> bool:
-    """Whether there may be something else in it that hiredis returns as text or in a list.
+    """Return whether the data may hold other types that hiredis returns as text or as a list.
 
     Verbatim strings, sets, maps, pushes and attributes have as many line ends as bulk strings and
-    arrays. Their signs are numbers here, which are found ten times sooner than bytes are.
+    arrays. Their markers are searched for as integers, which is ten times faster than as bytes.
     """
     if (0x3D in data or 0x7E in data or 0x3E in data) and _OTHER_LINE(data):
         return True
@@ -75,18 +75,18 @@ def has_other_types(data: bytes) -> bool:
 
 
 class ProtocolError(Exception):
-    """The client broke the protocol: the reply to send before the connection is closed."""
+    """The client violated the protocol. The message is the error to send before closing."""
 
 
 class RequestParser:
-    """Turns a client's bytes into commands.
+    """An incremental parser from a client's bytes to commands.
 
-    `feed` takes the next chunk and returns the commands it completes. `restricted` holds while the
-    client has yet to authenticate: Redis then allows short commands only, and since one of them may
-    be AUTH, `feed` returns one command at a time (call it again with `b""` for the next).
+    `feed` takes the next chunk and returns the commands that it completes. `restricted` is set
+    until the client authenticates. Redis then allows only short commands, and because one of them
+    may be AUTH, `feed` returns one command at a time (call it again with `b""` for the next).
 
-    `canonical` tells of the last chunk that it was, byte for byte, what `resp.request` makes of the
-    commands that came of it. It may be false of one that was.
+    `canonical` is true if the last chunk was byte for byte what `resp.request` would produce for
+    its commands. It can be a false negative.
     """
 
     __slots__ = (
@@ -108,24 +108,24 @@ class RequestParser:
         self.restricted = self.canonical = False
         self._buffer = bytearray()
         self._position = 0
-        # Of the array under way: how many arguments are missing, which came, and the length
-        # announced for the next (-1: not read yet).
+        # State of the current array: the number of missing arguments, those read so far, and the
+        # declared length of the next (-1 if not read yet).
         self._missing = 0
         self._arguments: list[bytes] = []
         self._bulk = -1
-        self._held = 0  # bytes of the arguments that came
-        self._cut = 0  # bytes of the command under way that have left the buffer
-        # Made anew after a chunk that it could not read to its end.
+        self._held = 0  # bytes in the arguments read so far
+        self._cut = 0  # bytes of the current command already removed from the buffer
+        # Replaced after any chunk that it could not read completely.
         self._reader: Reader | None = None if Reader is None else Reader(notEnoughData=NOT_WHOLE)
 
     @property
     def buffered(self) -> int:
-        """How many bytes of an incomplete command are held."""
+        """The number of bytes held for an incomplete command."""
         return len(self._buffer) - self._position + self._held
 
     @property
     def unfinished(self) -> int:
-        """How many bytes of an incomplete command have come, whatever became of them."""
+        """The number of bytes received for an incomplete command, whether or not still held."""
         return self._cut + len(self._buffer)
 
     def feed(self, data: bytes) -> list[list[bytes]]:
@@ -144,13 +144,13 @@ class RequestParser:
             return self._feed_fresh(data) if data else []
         begun, data = self._finish_command(data)
         commands = _more(begun, self._feed_fresh, data) if data else begun
-        self.canonical = False  # whatever the rest was
+        self.canonical = False  # regardless of the rest of the chunk
         return commands
 
     def lone(self, data: bytes) -> list[bytes] | None:
-        """The command that the next chunk is, if that is plain to see; else it is for `feed`.
+        """Return the command if the chunk is one simple command; otherwise None, so use `feed`.
 
-        Plain is one short command in the canonical form, with no line end in a word.
+        A simple command is short, in canonical form, and has no line end inside an argument.
         """
         if len(data) > _SHORT_CHUNK or self._buffer or self._missing or self.restricted:
             return None
@@ -165,7 +165,7 @@ class RequestParser:
         return words
 
     def _feed_fresh(self, data: bytes) -> list[list[bytes]]:
-        """`feed` where no command is under way."""
+        """Parse a chunk when no partial command is buffered."""
         if data[:1] != b"*":
             if _PLAIN_INLINE(data):
                 self.canonical = False
@@ -174,7 +174,8 @@ class RequestParser:
             commands = self._feed_reader(data)
             if commands is not None:
                 return commands
-            # A large pipeline comes in chunks that end inside a command: read what is before it.
+            # A large pipeline arrives in chunks that end mid-command. Parse the complete part
+            # first.
             end = data.rfind(b"\r\n*") + 2
             if len(data) >= _LARGE_CHUNK and end > 1:
                 commands = self._feed_reader(data[:end])
@@ -183,7 +184,7 @@ class RequestParser:
         return self._feed_slowly(data)
 
     def _finish_command(self, data: bytes) -> tuple[list[list[bytes]], bytes]:
-        """Go on with the command under way: it, once it is complete, and what follows it then."""
+        """Continue the partial command; once it is complete, return it and the remaining bytes."""
         self._buffer += data
         try:
             command = self._next()
@@ -198,7 +199,7 @@ class RequestParser:
         return [command] if command else [], self.take_rest()
 
     def _feed_slowly(self, data: bytes) -> list[list[bytes]]:
-        """`feed` by the parser of this file."""
+        """Parse a chunk with the Python parser."""
         self.canonical = False
         self._buffer += data
         commands = []
@@ -220,15 +221,15 @@ class RequestParser:
         return commands
 
     def _feed_reader(self, data: bytes) -> list[list[bytes]] | None:
-        """`feed` by way of hiredis; None where its result cannot be trusted.
+        """Parse a chunk with hiredis; return None if its result cannot be trusted.
 
-        A bulk string has a `$` and two line ends, an array has one more of these, and any
-        other value has too few of either. So if the chunk has just so many of both, besides those
-        that the arguments contain, and no argument ends in half a line end, which could make up for
-        a missing one, nothing but arrays of bulk strings was in it. Else the other parser does the
-        work, to the same result. A number after the chunk tells whether the reader has come to the
-        end of it; one that keeps a piece is of no use any more. It takes lengths in their shortest
-        form only, so what passes is in the canonical form.
+        A bulk string has one `$` and two line ends, an array adds one line end, and any other value
+        has too few of either. So the chunk held only arrays of bulk strings if it has exactly the
+        expected number of both, apart from those inside arguments, and no argument ends in half a
+        line end that could make up for a missing one. Otherwise the Python parser takes over, with
+        the same result. A sentinel integer after the chunk shows whether the reader consumed all of
+        it; a reader with leftover bytes is discarded. hiredis accepts only canonical lengths, so
+        whatever passes is in canonical form.
         """
         reader = self._reader
         if _MANY_ARGUMENTS(data) or reader is None:
@@ -236,13 +237,13 @@ class RequestParser:
         reader.feed(data)
         try:
             commands: list[list[bytes]] = [reader.gets()]
-            if reader.has_data():  # a pipeline, or a command that is not whole
+            if reader.has_data():  # a pipeline, or an incomplete command
                 commands += iter(reader.gets, NOT_WHOLE)
             reader.feed(END_MARK)
             at_end = reader.gets() == 1
             arguments = commands[0] if len(commands) == 1 else list(chain.from_iterable(commands))
             payload = b"\0".join([*arguments, b""])
-        except (HiredisError, TypeError):  # TypeError: a number, a null or nothing among them
+        except (HiredisError, TypeError):  # TypeError: an integer, a null or no value
             self._reader = Reader(notEnoughData=NOT_WHOLE)
             return None
         if (
@@ -259,9 +260,9 @@ class RequestParser:
         return commands
 
     def take_rest(self) -> bytes:
-        """Hand over the bytes that follow the last command, and forget them.
+        """Remove and return the bytes that follow the last command.
 
-        For a connection that changes its protocol, such as a replica's.
+        This is for a connection that switches protocols, such as a replica's.
         """
         rest = bytes(self._buffer[self._position :])
         self._buffer.clear()
@@ -269,7 +270,7 @@ class RequestParser:
         return rest
 
     def _next(self) -> list[bytes] | None:
-        """One command; an empty list for one to ignore; None when more bytes are needed."""
+        """Return the next command, [] for one to ignore, or None if more bytes are needed."""
         if not self._missing:
             if self._position >= len(self._buffer):
                 return None
@@ -295,7 +296,7 @@ class RequestParser:
         return command
 
     def _read_line(self, too_big: str) -> bytes | None:
-        """The bytes up to the next carriage return, or None while they have not all come."""
+        """Return the bytes up to the next carriage return, or None if the line is incomplete."""
         end = self._end_of_line(b"\r")
         if end < 0:
             if len(self._buffer) - self._position > INLINE_MAX:
@@ -306,7 +307,7 @@ class RequestParser:
         return bytes(self._buffer[self._position : end])
 
     def _end_of_line(self, sign: bytes) -> int:
-        """Where the line ends, or -1; to Redis it is a C string, so a null hides what follows."""
+        """Return the end of the line, or -1. As in a C string, a NUL hides what follows it."""
         end = self._buffer.find(sign, self._position)
         return -1 if end >= 0 and self._buffer.find(b"\0", self._position, end) >= 0 else end
 
@@ -359,7 +360,7 @@ class RequestParser:
 def _more(
     commands: list[list[bytes]], feed: Callable[[bytes], list[list[bytes]]], data: bytes
 ) -> list[list[bytes]]:
-    """Commands, and those that come after them; a protocol error there brings both."""
+    """Return `commands` plus those parsed from `data`; a ProtocolError carries both."""
     try:
         return commands + feed(data)
     except ProtocolError as broken:
@@ -367,7 +368,7 @@ def _more(
 
 
 def parse_length(digits: bytes) -> int | None:
-    """A decimal integer as Redis' `string2ll` takes it, or None: canonical digits only."""
+    """Parse a canonical decimal integer like Redis's `string2ll`; return None if invalid."""
     try:
         number = int(digits)
     except ValueError:
@@ -378,10 +379,10 @@ def parse_length(digits: bytes) -> int | None:
 
 
 def split_words(line: bytes) -> list[bytes] | None:
-    r"""Words of a line with Redis' quoting (`sdssplitargs`), or None where quotes do not balance.
+    r"""Split a line with Redis's quoting (`sdssplitargs`); return None for unbalanced quotes.
 
-    Double quotes know `\n \r \t \b \a \xHH` and `\` before any other character; single quotes know
-    `\'` only. A closing quote must be followed by white space or the end of the line.
+    Double quotes support `\n \r \t \b \a \xHH` and `\` before any other character; single quotes
+    support only `\'`. A closing quote must be followed by whitespace or the end of the line.
     """
     if _is_plain(line):
         return line.split()
@@ -425,7 +426,7 @@ def split_words(line: bytes) -> list[bytes] | None:
 
 
 def _unescape(line: bytes, position: int, quote: bytes) -> tuple[bytes, int]:
-    """What follows a backslash inside quotes: the bytes it stands for, and how many it took."""
+    """Decode what follows a backslash in quotes; return the bytes and the length consumed."""
     char = line[position : position + 1]
     if quote == b"'":
         return (b"'", 1) if char == b"'" else (b"\\", 0)

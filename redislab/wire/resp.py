@@ -1,12 +1,12 @@
-"""RESP, the Redis serialization protocol: what a server sends.
+"""Encode replies in RESP, the Redis serialization protocol.
 
-Every command handler of redislab returns its reply already encoded, so that there is one
-representation of a reply, the bytes, and nothing between it and the socket. The helpers here build
-those bytes. Where RESP2 and RESP3 differ the helper takes the client's protocol, 2 or 3.
+Every redislab command handler returns its reply already encoded, so a reply has one representation,
+its bytes, and no layer between it and the socket. The helpers here build those bytes. Where RESP2
+and RESP3 differ, the helper takes the client's protocol version, 2 or 3.
 
-Follows the protocol specification (https://redis.io/docs/reference/protocol-spec/) and the choices
-of `src/networking.c` in Redis 7.0 (`addReply...`), which decide what a RESP2 client gets in the
-place of a map, a set, a double or a null.
+Follows the protocol specification (https://redis.io/docs/reference/protocol-spec/) and
+`src/networking.c` in Redis 7.0 (`addReply...`), which defines what a RESP2 client gets in place of
+a map, a set, a double or a null.
 
 Requests are parsed in `requests.py`, replies in `replies.py`.
 """
@@ -34,8 +34,8 @@ EMPTY_SET = (b"", b"", b"*0\r\n", b"~0\r\n")
 TRUE = (b"", b"", b":1\r\n", b"#t\r\n")
 FALSE = (b"", b"", b":0\r\n", b"#f\r\n")
 
-# Small integers are most of what INCR, LPUSH and EXISTS answer, and short strings most of what GET
-# does: build these, and the lengths of those, once.
+# INCR, LPUSH and EXISTS mostly return small integers, and GET mostly short strings, so precompute
+# those integers and the strings' length headers.
 _INTEGERS = tuple(b":%d\r\n" % n for n in range(1024))
 _LENGTHS = tuple(b"$%d\r\n" % n for n in range(1024))
 
@@ -66,7 +66,7 @@ def error(message: str) -> bytes:
 
 
 def array(items: Sequence[bytes]) -> bytes:
-    """An array of replies that are encoded already."""
+    """An array of already encoded replies."""
     return b"*%d\r\n%b" % (len(items), b"".join(items))
 
 
@@ -75,8 +75,8 @@ def bulks(values: Sequence[bytes | bytearray]) -> bytes:
     count = len(values)
     lengths = list(map(len, values))
     if count and lengths.count(lengths[0]) == count:
-        # All of one length: what stands between two values is always the same, and joining them
-        # takes a quarter of the time.
+        # With equal lengths the separator between values is constant, and a join takes a quarter of
+        # the time.
         length = lengths[0]
         joined = (b"\r\n$%d\r\n" % length).join(values)
         return b"*%d\r\n$%d\r\n%b\r\n" % (count, length, joined)
@@ -85,7 +85,7 @@ def bulks(values: Sequence[bytes | bytearray]) -> bytes:
 
 
 def request(words: Sequence[bytes]) -> bytes:
-    """A command as a client sends it: an array of bulk strings, mostly few and short ones."""
+    """A request as a client sends it: an array of bulk strings. Optimized for a few short ones."""
     parts = [b"*%d\r\n" % len(words)]
     for word in words:
         size = len(word)
@@ -100,7 +100,7 @@ def nullable_bulks(values: Iterable[bytes | bytearray | None], resp: int) -> byt
 
 
 def map_(pairs: Sequence[bytes], resp: int) -> bytes:
-    """A map from encoded keys and values, one after the other; a flat array in RESP2."""
+    """A map of alternating encoded keys and values; a flat array in RESP2."""
     if resp == 3:
         return b"%%%d\r\n%b" % (len(pairs) // 2, b"".join(pairs))
     return b"*%d\r\n%b" % (len(pairs), b"".join(pairs))
@@ -125,16 +125,16 @@ def double(value: float, resp: int) -> bytes:
 
 
 def verbatim(text: bytes, resp: int, kind: bytes = b"txt") -> bytes:
-    """Text with a three-letter format, such as the answer of INFO; a bulk string in RESP2."""
+    """A verbatim string with a three-letter format, as INFO returns; a bulk string in RESP2."""
     if resp == 3:
         return b"=%d\r\n%b:%b\r\n" % (len(text) + 4, kind, text)
     return bulk(text)
 
 
 def format_double(value: float) -> bytes:
-    """A double as `addReplyDouble` writes it: 17 significant digits, `%.17g`.
+    """Format a double like `addReplyDouble`: 17 significant digits, `%.17g`.
 
-    Integers come without a fraction, infinities as `inf` and `-inf`.
+    Integers have no fraction, and infinities are `inf` and `-inf`.
     """
     if isinf(value):
         return b"inf" if value > 0 else b"-inf"

@@ -12,11 +12,11 @@ START_MS = 1_700_000_000_000
 
 
 class TestCaller(Caller):
-    """Calls commands on database 0 of a new engine.
+    """A caller that runs commands on database 0 of a new engine.
 
     Attributes:
-        now_ms: what the engine takes for the time.
-        events: what observers were told: (event, key).
+        now_ms: The engine's current time.
+        events: The (event, key) pairs that observers received.
     """
 
     __test__ = False
@@ -40,7 +40,7 @@ class TestCaller(Caller):
         return reply
 
     def sent_on(self, *words: object) -> list[list[bytes]] | None:
-        """What replicas get for a command: None for the request itself."""
+        """Run a command and return what is propagated, or None for the request itself."""
         self.engine.propagating = True
         self.rewritten = None
         self(*words)

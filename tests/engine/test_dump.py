@@ -1,4 +1,4 @@
-"""RESTORE as replicas and listeners hear of it."""
+"""Tests of RESTORE's propagation and keyspace events."""
 
 import pytest
 

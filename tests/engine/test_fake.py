@@ -1,4 +1,4 @@
-"""The private names of fakeredis that `engine/fake.py` leans on, as they are installed."""
+"""Tests that the installed fakeredis has the private names that `engine/fake.py` relies on."""
 
 from inspect import signature
 

@@ -1,4 +1,4 @@
-"""What the loader of files does besides: facts, faults, and Python's collector."""
+"""Tests of the RDB loader's AUX fields, errors, callbacks and garbage collector pause."""
 
 import gc
 from random import Random

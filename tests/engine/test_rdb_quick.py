@@ -1,4 +1,4 @@
-"""The quick way to read keys says what the careful one says, or leaves them to it."""
+"""Tests that the RDB fast path either matches the general parser or defers to it."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ LIMITS = EncodingLimits(
 
 
 def described(value: Any) -> object:
-    """A value with all that is remembered of it, and the order of its elements."""
+    """Return a value's elements in order, with its encoding state."""
     kind = type(value)
     if kind is SetValue:
         return value.members, list(value.places.items()), value.integers
@@ -43,7 +43,7 @@ def described(value: Any) -> object:
 
 
 def text(random: Random) -> bytes:
-    """What may stand in a value: digits of all sizes, numbers, strings of all lengths."""
+    """Return a random element: an integer of any size, a float, or a string of any length."""
     match random.randrange(6):
         case 0:
             return b"%d" % random.randrange(130)
@@ -65,7 +65,7 @@ def listpack(random: Random, words: list[bytes]) -> bytes:
 
 
 def body(kind: int, random: Random) -> bytes:
-    """A value of a type, mostly in order."""
+    """Return a random encoded value of an RDB type, which is usually valid."""
     size = random.randrange(9)
     words = [text(random) for _ in range(size)]
     if kind == Type.SET:

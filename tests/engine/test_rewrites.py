@@ -1,4 +1,4 @@
-"""What is sent on to replicas in place of a request whose effect depends on chance or waiting."""
+"""Tests of what is propagated in place of commands that are random or blocking."""
 
 from __future__ import annotations
 
@@ -31,7 +31,7 @@ class Client(Caller):
 
     @property
     def sent_on(self) -> list[str] | None:
-        """What goes to replicas, as command lines; None for the request itself."""
+        """The propagated commands as lines of text, or None for the request itself."""
         if self.rewritten is None:
             return None
         return [b" ".join(words).decode() for words in self.rewritten]

@@ -1,4 +1,4 @@
-"""A snapshot is of one moment, whatever commands do while it is written."""
+"""Tests that a snapshot captures one moment, whatever commands do while it is written."""
 
 from __future__ import annotations
 
@@ -104,7 +104,7 @@ class Mutator:
             self.run(self.random.choice(TYPES))
 
     def run(self, family: str | None = None) -> None:
-        """One command; errors are as good as replies."""
+        """Run one random command, ignoring error replies."""
         random = self.random
         family = family or random.choice(list(FAMILIES))
         template = random.choice(FAMILIES[family])
@@ -168,7 +168,7 @@ def loaded(data: bytes) -> Engine:
 
 
 def described(engine: Engine) -> dict[tuple[int, bytes], object]:
-    """All that is in an engine, copied deeply: a text for each key."""
+    """Return a deep textual description of every key in an engine."""
     found: dict[tuple[int, bytes], object] = {}
     for database in engine.databases:
         for key, value in database.values.items():

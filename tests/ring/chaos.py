@@ -1,16 +1,16 @@
-"""Proxies and shards that are killed, stopped, cut off, slowed down and changed, while clients ask.
+"""Chaos test: kill, pause, partition, delay and reconfigure proxies and shards under load.
 
-A run is decided by its seed, in virtual time. The clients speak to the proxies on plain connections
-and write pipelines. Each request has one reply only that can be its own: `INCRBY` of a new key by a
-number that nobody else uses answers that number, a key that is read holds what was written to it.
-So a reply that is lost, doubled, out of order or of another key is seen at once. What else must
-hold, the checks below say:
+A run is determined by its seed and uses virtual time. Clients send pipelines to the proxies over
+raw connections. Each request has only one correct reply: `INCRBY` of a new key by a unique number
+returns that number, and a read returns what was written to the key. A reply that is lost,
+duplicated, reordered or meant for another key is therefore detected at once. The run also checks
+these invariants:
 
-- a connection ends only if its proxy was killed or somebody broke it; no reload ends one;
-- a request is answered within `timeout`, unless its proxy stood still or its client was cut off;
-- once everything is healed, everything is answered, and what a proxy holds is gone;
-- an acknowledged write is on the shard that its key belonged to by the pool and the live shards of
-  its proxy between request and reply, and on no other.
+- a connection closes only if its proxy was killed or the test dropped it, never on a reload;
+- a request is answered within `timeout`, unless its proxy was paused or its client cut off;
+- once all faults are healed, every request is answered and the proxies hold no leftover state;
+- an acknowledged write is on exactly one shard, which owned its key at some time between request
+  and reply according to the proxy's pool and live shards.
 
 ```console
 $ python -m tests.ring.chaos --seed 1 --count 200
@@ -42,15 +42,15 @@ from redislab.worlds.tasks import end_task
 from tests.ring.chaosclient import BURSTS, WAITING_MAX, Asked, Client, is_right
 
 TIMEOUT_S = 0.4
-# What a reply may take beyond the timeout: links, slow ones apart.
+# The allowance for network latency on top of the timeout, excluding deliberately slowed links.
 MARGIN_S = 0.1
-# After a pause or a cut a proxy and its connections have so long to catch up, or as long again as
-# it took: TCP doubles the time until it tries once more.
+# The time allowed to recover from a pause or partition. For a longer fault it is about the fault's
+# duration, because TCP doubles its retransmission timeout.
 RECOVERY_S = 4.0
 SETTLE_S = 8.0
 CLIENTS_PER_PROXY = 3
 SHARDS_MAX = 6
-# Errors that a proxy may answer with, in words of its own or of a server that starts.
+# The errors that a proxy may return: its own, or those caused by a server that is starting.
 ERRORS = {
     b"ERR Connection refused",
     b"ERR Connection reset by peer",
@@ -64,17 +64,17 @@ _EJECTED = re.compile(r"update pool '\w+' to (delete|add) server '(\S+ )?(\S+)'"
 
 @dataclass
 class Report:
-    """What one run was.
+    """The result of one chaos run.
 
     Attributes:
-        seed: its seed.
-        steps: what was done, in order.
-        wrong: what does not hold.
-        requests: how many there were.
-        errors: how often which error was answered.
-        lost: requests whose connection was broken.
-        checked: acknowledged writes whose place was looked at.
-        held: the most requests that a proxy had under way at once.
+        seed: The run's seed.
+        steps: The actions taken, in order.
+        violations: The invariant violations found.
+        requests: The number of requests sent.
+        errors: The number of replies for each error message.
+        lost: The number of requests lost with a broken connection.
+        checked: The number of acknowledged writes whose location was verified.
+        max_in_flight: The largest number of requests that a proxy had in flight.
     """
 
     seed: int
@@ -96,11 +96,11 @@ class Report:
 
 
 class WatchedLab(RingLab):
-    """A lab that tells which pool its proxies are being told of."""
+    """A lab that exposes the pool configuration being loaded into its proxies."""
 
     @property
     def latest(self) -> PoolSetup:
-        """What is in the proxies' files."""
+        """The pool configuration in the proxies' files."""
         return getattr(self, "_latest", self.pool)
 
     def _reload(self, pool: PoolSetup, said: str) -> None:
@@ -109,12 +109,12 @@ class WatchedLab(RingLab):
 
 
 class Chaos:
-    """One run.
+    """One chaos run.
 
     Args:
-        lab: what is harmed; it has just begun.
-        seed: what decides everything.
-        seconds: how long it lasts, of virtual time.
+        lab: A freshly started lab to inject faults into.
+        seed: The seed for all random choices.
+        seconds: The duration in virtual time.
     """
 
     def __init__(self, lab: WatchedLab, seed: int, seconds: float) -> None:
@@ -129,14 +129,15 @@ class Chaos:
         ]
         self._seconds = seconds
         self._gone: list[str] = []
-        # When a proxy was in trouble that its clients feel, and when their connections broke.
+        # Per proxy: the periods of faults that its clients notice, and the times their connections
+        # broke.
         self._troubles: dict[str, list[list[float]]] = {each.name: [] for each in lab.proxies}
         self._breaks: dict[str, list[float]] = {each.name: [] for each in lab.proxies}
         self._history = {each.name: History(lab.pool) for each in lab.proxies}
         lab.place.log_watchers.append(self._logged)  # type: ignore[attr-defined]
 
     def run(self) -> Report:
-        """Do it all."""
+        """Inject faults, heal them, check the invariants and return the report."""
         lab, random = self.lab, self.random
         tasks = lab.run(self._begin())
         while lab.now < self._seconds:
@@ -160,7 +161,7 @@ class Chaos:
         return self.report
 
     def is_wrong(self, what: str) -> None:
-        """Something does not hold."""
+        """Record an invariant violation."""
         self.report.wrong.append(f"{self.lab.now:.3f}: {what[:400]}")
 
     async def _begin(self) -> list[asyncio.Task[None]]:
@@ -175,10 +176,10 @@ class Chaos:
         for client in self.clients:
             client.close()
 
-    # -- what clients see ------------------------------------------------------------------------
+    # -- client callbacks ------------------------------------------------------------------------
 
     def answered(self, client: Client, asked: Asked, reply: Reply) -> None:
-        """A reply has come."""
+        """Check a reply's latency and content."""
         assert asked.ended is not None
         took = asked.ended - asked.sent
         if took > TIMEOUT_S + MARGIN_S and not self._was_in_trouble(client.proxy, asked):
@@ -193,9 +194,9 @@ class Chaos:
             self.is_wrong(f"{client.name} gets {reply} for {asked}")
 
     def lost(self, client: Client, exc: Exception | None) -> None:
-        """A connection has ended."""
+        """Check that a closed connection was caused by an injected fault."""
         self.report.lost += len(client.waiting)
-        # One that was broken while it was made has begun after that to its client.
+        # If a connection broke while being established, the client sees it start after the break.
         if not any(at + MARGIN_S >= client.since for at in self._breaks[client.proxy]):
             self.is_wrong(f"{client.name} is hung up on: {exc!r}")
 
@@ -207,7 +208,7 @@ class Chaos:
 
     @contextmanager
     def _breaking(self, proxy: str) -> Iterator[None]:
-        """Connections of its clients break."""
+        """Allow the proxy's client connections to break during the block."""
         self._breaks[proxy].append(float("inf"))
         yield
         self._breaks[proxy][-1] = self.lab.now
@@ -215,7 +216,7 @@ class Chaos:
     def _trouble(self, proxy: str, *, begins: bool) -> None:
         troubles = self._troubles[proxy]
         if begins:
-            # TCP that has not tried again since the last time goes on to double.
+            # If TCP has not retransmitted since the last outage, its backoff keeps doubling.
             is_same = bool(troubles) and troubles[-1][1] > self.lab.now
             begin = troubles[-1][0] if is_same else self.lab.now
             troubles.append([begin, float("inf")])
@@ -224,7 +225,7 @@ class Chaos:
             if each[1] == float("inf"):
                 each[1] = self.lab.now + max(RECOVERY_S, 1.2 * (self.lab.now - each[0]))
 
-    # -- what is done ----------------------------------------------------------------------------
+    # -- fault injection -------------------------------------------------------------------------
 
     def _step(self) -> None:
         random, lab = self.random, self.lab
@@ -289,7 +290,7 @@ class Chaos:
                 {"server_failure_limit": random.randint(1, 3)},
                 {"server_retry_timeout_ms": random.choice((300, 2000, 10_000))},
                 {"auto_eject": random.random() < 0.8},
-                # None of the connections is what the pool wants then, and all are retired.
+                # No existing connection matches the new configuration, so all are retired.
                 *[{"proxy_config": OPTIONS | {"server_connections": str(random.randint(1, 3))}}]
                 * 4,
             )
@@ -329,7 +330,7 @@ class Chaos:
         for act in (self._heal, self._mend_shards, self._mend_proxies, self._heal):
             self._do(act.__name__, act)
 
-    # -- where keys belong -----------------------------------------------------------------------
+    # -- key placement ---------------------------------------------------------------------------
 
     def _logged(self, name: str, line: LogLine) -> None:
         history = self._history.get(name)
@@ -342,7 +343,7 @@ class Chaos:
             history.use(line.time, self.lab.latest)
 
     def _check_places(self) -> None:
-        """Every acknowledged write is where it belongs, and nowhere else."""
+        """Check that every acknowledged write is on its owner and on no other shard."""
         lab = self.lab
         places: dict[bytes, list[str]] = {}
         for name in dict.fromkeys([*(shard.name for shard in lab.shards), *self._gone]):
@@ -366,10 +367,10 @@ class Chaos:
                     if len(found) != 1 or found[0] not in owners:
                         self.is_wrong(f"{key!r} of {asked} is on {found}, not on {owners}")
 
-    # -- what proxies hold -----------------------------------------------------------------------
+    # -- proxy resources -------------------------------------------------------------------------
 
     def _check_bounds(self) -> None:
-        """No proxy holds more than its clients have asked."""
+        """Check that no proxy holds more requests or sessions than its clients account for."""
         for proxy in self.lab.proxies:
             node = self.lab.place.running(proxy.name)  # type: ignore[attr-defined]
             if node is None:
@@ -378,16 +379,17 @@ class Chaos:
             mine = [client for client in self.clients if client.proxy == proxy.name]
             waiting = sum(len(one.waiting) for each in pool.shards for one in each.connections)
             self.report.held = max(self.report.held, waiting)
-            # A request that is split is one for each shard.
+            # A split request counts once per shard.
             if waiting > len(mine) * (WAITING_MAX + max(BURSTS)) * SHARDS_MAX:
                 self.is_wrong(f"{proxy} has {waiting} requests under way")
-            # Who came while it stood still is accepted at once, and who has left is noticed then.
+            # After a pause, the proxy accepts all queued connections before it notices the closed
+            # ones.
             stood = any(end > self.lab.now for _, end in self._troubles[proxy.name])
             if len(pool.sessions) > 2 * len(mine) and not stood:
                 self.is_wrong(f"{proxy} has {len(pool.sessions)} clients")
 
     def _check_nothing_left(self) -> None:
-        """Everybody has hung up, everything is answered: what is left are connections to shards."""
+        """Check that only server connections remain once all clients have disconnected."""
         network = self.lab.place.network  # type: ignore[attr-defined]
         for proxy in self.lab.proxies:
             pool = self.lab.place.running(proxy.name).pools["alpha"]  # type: ignore[attr-defined]
@@ -405,7 +407,7 @@ class Chaos:
 
 
 class History:
-    """By which pool and which live shards a proxy has placed keys, and when."""
+    """The placements that a proxy has used over time, given its pool and live shards."""
 
     def __init__(self, pool: PoolSetup) -> None:
         self._ejected: set[str] = set()
@@ -413,13 +415,13 @@ class History:
         self.use(0.0, pool)
 
     def use(self, now: float, pool: PoolSetup) -> None:
-        """It goes by a pool from now on, and has ejected nobody."""
+        """Record a switch to a new pool configuration, with no shard ejected."""
         self._ejected = set()
         self._pool = pool
         self._add(now)
 
     def change(self, now: float, shard: str, *, is_live: bool) -> None:
-        """It has ejected a shard, or given it back its keys."""
+        """Record that a shard was ejected or returned."""
         if is_live:
             self._ejected.discard(shard)
         else:
@@ -427,7 +429,7 @@ class History:
         self._add(now)
 
     def owners(self, key: bytes, sent: float, ended: float) -> set[str]:
-        """The shards that a key may have been sent to between two moments."""
+        """Return the shards that a key may have been sent to between two times."""
         found = set()
         for place, (since, placement) in enumerate(self._entries):
             until = self._entries[place + 1][0] if place + 1 < len(self._entries) else ended
@@ -442,7 +444,7 @@ class History:
         self._entries.append((now, placement))
 
 
-# -v 6 tells of ejections.
+# -v 6 logs ejections.
 OPTIONS = {"verbosity": "6"}
 _STEPS = {
     "kill shard": 6,
@@ -465,7 +467,7 @@ _STEPS = {
 
 
 def run(seed: int, seconds: float = 120.0) -> Report:
-    """One run, in virtual time."""
+    """Run one chaos test in virtual time."""
     random = Random(f"lab {seed}")
     with WatchedLab(
         world="sim",
@@ -478,7 +480,7 @@ def run(seed: int, seconds: float = 120.0) -> Report:
         server_failure_limit=random.randint(1, 2),
         server_retry_timeout_ms=random.choice((300, 2000)),
         timeout_ms=int(TIMEOUT_S * 1000),
-        # With "everysec" a write may be acknowledged and not be in the file yet.
+        # With "everysec", an acknowledged write may not be in the file yet.
         config={"appendonly": "yes", "appendfsync": "always"},
         proxy_config=OPTIONS | {"server_connections": str(random.choice((1, 1, 3)))},
         faults=Faults(latency_seconds=random.choice((0.000_25, 0.01)), jitter_seconds=0.002),
@@ -488,7 +490,7 @@ def run(seed: int, seconds: float = 120.0) -> Report:
 
 
 def main() -> None:
-    """Run seeds, and tell of each that is wrong."""
+    """Run a range of seeds and report those that fail."""
     parser = argparse.ArgumentParser(description=__doc__.partition("\n")[0])
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--count", type=int, default=1)

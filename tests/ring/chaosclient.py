@@ -1,7 +1,7 @@
-"""A client of a proxy that knows of each of its requests which reply can be its own.
+"""A proxy client for the chaos test that knows the correct reply to each of its requests.
 
-It writes pipelines, some of them in two pieces, on a plain connection: a client library would hide
-what is wrong with one. Replies are matched with requests by their order alone.
+It sends pipelines, some of them split in two, over a raw connection, because a client library would
+hide connection problems. Replies are matched to requests only by their order.
 """
 
 from __future__ import annotations
@@ -18,23 +18,23 @@ from redislab.wire.resp import bulks
 if TYPE_CHECKING:
     from tests.ring.chaos import Chaos
 
-WAITING_MAX = 200  # requests of one client
+WAITING_MAX = 200  # pending requests per client
 BURSTS = (1, 1, 1, 2, 5, 20)
 BIG = b"x" * 20_000
-# What is asked, and how often.
+# The kinds of request, with their relative frequencies.
 KINDS = {"incr": 30, "mset": 8, "big": 2, "get": 20, "mget": 12, "touch": 4, "ping": 6}
 
 
 @dataclass
 class Asked:
-    """One request.
+    """A request with its expected reply and timing.
 
     Attributes:
-        words: it.
-        expected: what is right, as the words of `is_right`.
-        sent: when, in seconds of the lab's clock.
-        ended: when the reply came.
-        acknowledged: the reply was no error.
+        words: The command and its arguments.
+        expected: The expected reply, in the format of `matches_expected`.
+        sent: The time it was sent, in seconds on the lab's clock.
+        ended: The time the reply arrived.
+        acknowledged: Whether the reply was not an error.
     """
 
     words: list[bytes]
@@ -45,7 +45,7 @@ class Asked:
 
     @property
     def written(self) -> list[bytes]:
-        """The keys that it writes, each new."""
+        """The keys that the request writes, all of them new."""
         name = self.words[0]
         if name == b"MSET":
             return self.words[1::2]
@@ -53,7 +53,7 @@ class Asked:
 
 
 class Client(asyncio.Protocol):
-    """A client of one proxy, which connects again when its connection is broken."""
+    """A client of one proxy that reconnects when its connection breaks."""
 
     def __init__(self, chaos: Chaos, name: str, proxy: str) -> None:
         self.chaos = chaos
@@ -70,7 +70,7 @@ class Client(asyncio.Protocol):
         self._transport: asyncio.Transport | None = None
 
     async def run(self) -> None:
-        """Ask until cancelled."""
+        """Send requests until canceled."""
         handle = self.chaos.lab.find(self.proxy)
         loop, random = asyncio.get_running_loop(), self._random
         while True:
@@ -95,7 +95,7 @@ class Client(asyncio.Protocol):
                     await asyncio.sleep(random.random() / 100 if cut < len(data) else 0)
 
     def close(self) -> None:
-        """Hang up."""
+        """Abort the connection."""
         if self._transport is not None:
             self._transport.abort()
 
@@ -125,7 +125,7 @@ class Client(asyncio.Protocol):
         return Asked([b"INCRBY", key, value], ("number", value), now)
 
     def _new(self, more: bytes = b"") -> tuple[bytes, bytes]:
-        """A key that nobody has used, and its value."""
+        """Return an unused key and its value."""
         self._numbers += 1
         pair = b"%b:%d" % (self.name.encode(), self._numbers), b"%d" % self._numbers + more
         self._known.append(pair)
@@ -155,7 +155,7 @@ class Client(asyncio.Protocol):
 
 
 def is_right(expected: tuple[str, Any], reply: Reply) -> bool:
-    """Whether a reply can be that of its request."""
+    """Return whether a reply is a possible answer to its request."""
     match expected:
         case ("number", value):
             return (reply.kind, reply.text) == (":", value)

@@ -1,14 +1,14 @@
-"""Random pools and random keys, sent through real nutcracker and looked up in ours.
+"""Differential fuzzer: compare key placement in random pools with real nutcracker.
 
 ```console
-$ python -m tests.ring.fuzz --seeds 1..100            # some minutes, a million placements
-$ python -m tests.ring.fuzz --seeds 17 --keys 2000    # one of them again, with more keys
+$ python -m tests.ring.fuzz --seeds 1..100            # a few minutes, a million placements
+$ python -m tests.ring.fuzz --seeds 17 --keys 2000    # rerun one seed with more keys
 ```
 
-A seed makes 1 to 100 servers, with labels of all kinds and weights among which are such that the
-points of a server are a whole number but for what float makes of it. Each hash has a pool with
-ketama and one with modula, each pool a hash tag and keys of its own. Then some of the servers go
-away, nutcracker ejects them, and other keys are looked up among those that are left.
+A seed generates 1 to 100 servers with all kinds of labels and weights, including weights whose
+point count is exact except for float rounding. Each hash function gets a ketama pool and a modula
+pool, and each pool gets its own hash tag and keys. Then some servers stop, nutcracker ejects them,
+and new keys are looked up among the remaining servers.
 """
 
 from __future__ import annotations
@@ -33,11 +33,11 @@ from tests.ring.placements import Difference, compared
 
 SERVERS_MAX = 100
 WEIGHT_MAX = 2**20
-# nutcracker's table for modula has as many slots as the weights are together, and a pool each.
+# For each modula pool, nutcracker allocates one slot per unit of total weight.
 SLOTS_MAX = 300_000
 KEY_MAX = 5000
-# As the YAML is quoted, everything but a blank may be in a name. (Behind a NUL nutcracker reads
-# whatever is in its memory.)
+# The YAML is quoted, so a name may contain anything but a space. (After a NUL, nutcracker reads
+# arbitrary memory.)
 LETTERS = string.ascii_letters + string.digits + string.punctuation + "äß鍵ю🙂\u00a0\x01\n\t\x7f"
 TAGS = ("", "{}", "[]", "ab", "$$", "}{", "é", "::", "\x01\x02", '"\\')
 EJECTING = """\
@@ -48,7 +48,7 @@ server_retry_timeout: 600000"""
 
 
 def placed(seed: int, folder: Path, keys_each: int) -> tuple[int, list[Difference]]:
-    """Look up the keys of a seed in nutcracker and in ours: how many, and what differs."""
+    """Compare a seed's placements with nutcracker; return the key count and the differences."""
     random = Random(seed)
     servers = some_servers(random, folder)
     pools = []
@@ -87,7 +87,7 @@ async def _placed(
 
 
 def some_servers(random: Random, folder: Path) -> list[Server]:
-    """1 to 100 servers, each with another label."""
+    """Return 1 to 100 servers with distinct labels."""
     count = random.choice((1, 2, 3, 25, 50, SERVERS_MAX, random.randint(1, SERVERS_MAX)))
     kinds = ("port", "port 11211", "IPv6", "socket")
     kind = random.choice((*kinds, ""))
@@ -110,7 +110,7 @@ def some_servers(random: Random, folder: Path) -> list[Server]:
 
 
 def a_name(random: Random) -> str:
-    # nutcracker cuts names at some 270 bytes.
+    # nutcracker truncates names at about 270 bytes.
     longest = random.choice((2, 40, 40, 300, 2000))
     return "".join(random.choices(LETTERS, k=random.randint(1, longest)))
 
@@ -126,7 +126,7 @@ def some_weights(random: Random, count: int) -> list[int]:
         case 3:
             return random.choices((1, WEIGHT_MAX - 1, WEIGHT_MAX), k=count)
         case _:
-            # Everyone's share is a whole number of hashes.
+            # Every server's share is a whole number of hashes.
             total = count * POINTS_PER_SERVER // POINTS_PER_HASH
             cuts = sorted(random.sample(range(1, total), count - 1))
             factor = random.choice((1, 3, 7, 1000))
@@ -134,7 +134,7 @@ def some_weights(random: Random, count: int) -> list[int]:
 
 
 def lighter(servers: Sequence[Server]) -> list[Server]:
-    """The same servers with weights that make a table of a bearable size."""
+    """Return the servers with weights scaled down to keep the modula table small enough."""
     factor = sum(server.weight for server in servers) // SLOTS_MAX + 1
     return [replace(server, weight=max(1, server.weight // factor)) for server in servers]
 

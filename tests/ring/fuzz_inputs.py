@@ -1,7 +1,7 @@
-"""What random clients of a proxy send: requests of all kinds, garbage, and pieces cut anywhere.
+"""Generate and shrink random proxy input: requests of all kinds, garbage, arbitrary splits.
 
-`fuzz_requests.py` sends it to nutcracker and to ours, and makes an input that shows a difference
-smaller by what is written here.
+`fuzz_requests.py` sends this input to nutcracker and to our proxy, and uses the shrinking functions
+here to minimize an input that shows a difference.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ from redislab.ring.proxy.commands import ANY, COMMANDS, Command
 from redislab.server.facts import COMMANDS as FACTS
 from tests.ring.proxy.proxies import request
 
-# What the pools differ in, by a name for each. With md5 short keys are everywhere.
+# The pool variants by name, with their directives. md5 spreads short keys over all servers.
 POOLS = {
     "plain": "hash: md5",
     "with tags": 'hash: md5\nhash_tag: "{}"',
@@ -25,10 +25,10 @@ POOLS = {
 NAMES = sorted(COMMANDS)
 SPLIT = [name for name in NAMES if COMMANDS[name].step]
 REFUSED = sorted(name for name in FACTS if b"|" not in name and name not in COMMANDS)
-# Nutcracker keeps what it reads in pieces of so many bytes, and takes no key that fills one.
+# The data size of nutcracker's input buffers (mbufs). It rejects a key that fills one.
 MEMORY = 16336
 SIZES = (100, 512, 4096, MEMORY - 2, MEMORY - 1, MEMORY, MEMORY + 1, 40000, 70000)
-# What looks like a part of the protocol, and what bounds are made of.
+# Arguments that look like protocol syntax or hash tag delimiters.
 ODD = (
     *(b"", b"*", b"*1", b"$", b"$3", b"=", b"\r\n", b"\r", b"\n", b"\0"),
     *(b"*1\r\n$4\r\nPING\r\n", b"{a}b", b"{}b", b"{b", b"}{a}"),
@@ -38,7 +38,7 @@ GARBAGE = (
     *(b"*0\r\n", b"*-1\r\n", b"*1\r\n", b"*1\r\n$-1\r\n", b"*1\r\n$0\r\n\r\n"),
     *(b"*2\r\n$3\r\nGET\r\n" + word for word in (b"$-1\r\n", b":1\r\n", b"*1\r\n$1\r\na\r\n")),
 )
-# A server that finds such a word in a request says this, instead of a reply of its own.
+# If a request contains one of these words, the fake server sends the matching canned reply.
 NULL = b"$-1\r\n"
 REPLIES = {
     b"say null": NULL,
@@ -53,18 +53,18 @@ REPLIES = {
     b"say short": b"-ERR\r\n",
     b"say loading": b"-LOADING it\r\n",
 }
-# With this one and a number there is so much more in its reply.
+# This prefix plus a number makes the fake server pad its reply by that many bytes.
 LONG = b"long "
 
 
 @dataclass(frozen=True)
 class Part:
-    """A request, or bytes that are none.
+    """One part of a client's input: a request or raw bytes.
 
     Attributes:
-        words: of the request; none where there are only bytes.
-        raw: these.
-        cuts: where a piece ends, counted from the beginning of this part.
+        words: The request's arguments, or empty for raw bytes.
+        raw: The raw bytes.
+        cuts: The offsets within this part at which a write ends.
     """
 
     words: tuple[bytes, ...] = ()
@@ -73,18 +73,18 @@ class Part:
 
     @property
     def data(self) -> bytes:
-        """What goes over the wire."""
+        """The bytes on the wire."""
         return request(*self.words) if self.words else self.raw
 
 
 @dataclass(frozen=True)
 class Input:
-    """What one client does.
+    """The complete input of one client.
 
     Attributes:
-        pool: which it asks.
-        parts: what it sends.
-        has_ended: it says in the end that it will send no more.
+        pool: The name of the pool variant to connect to.
+        parts: The parts to send.
+        sends_eof: Whether the client half-closes the connection at the end.
     """
 
     pool: str
@@ -93,12 +93,12 @@ class Input:
 
     @property
     def data(self) -> bytes:
-        """All that it sends."""
+        """All bytes that the client sends."""
         return b"".join(part.data for part in self.parts)
 
     @property
     def pieces(self) -> list[bytes]:
-        """The same, as it is sent."""
+        """The bytes, split into separate writes."""
         data = self.data
         cuts = {0, len(data)}
         begin = 0
@@ -108,11 +108,11 @@ class Input:
         return [data[begin:end] for begin, end in pairwise(sorted(cuts))]
 
 
-# -- drawing ---------------------------------------------------------------------------------------
+# -- generating ------------------------------------------------------------------------------------
 
 
 def some_input(seed: int) -> Input:
-    """The input of a seed."""
+    """Generate the input for a seed."""
     random = Random(seed)
     pool = random.choice(list(POOLS))
     parts = [_part(random) for _ in range(random.choice((1, 2, 3, 5, 8, 13)))]
@@ -139,7 +139,7 @@ def _part(random: Random) -> Part:
 
 
 def _words(random: Random, command: Command) -> tuple[bytes, ...]:
-    """A call of a command, mostly with a right number of words."""
+    """Generate a call of a command, usually with a valid argument count."""
     least, most = command.least, command.most
     count = least + random.choice((0, 0, 0, 1, 1, 2, 2, 5, 20, 200)) * (command.step or 1)
     if random.random() < 0.03:
@@ -159,7 +159,7 @@ def _words(random: Random, command: Command) -> tuple[bytes, ...]:
 
 
 def some_word(random: Random) -> bytes:
-    """A key or another argument, mostly one of few."""
+    """Generate a key or other argument, usually from a small set."""
     match random.randrange(40):
         case 0:
             size = _size(random)
@@ -187,7 +187,7 @@ def _size(random: Random) -> int:
 
 
 def spoiled(random: Random, data: bytes) -> bytes:
-    """The same with a byte or two that are wrong, missing or too many."""
+    """Return the data with one or two random changes, deletions or insertions."""
     changed = bytearray(data)
     for _ in range(random.choice((1, 1, 2))):
         if not changed:
@@ -211,13 +211,13 @@ def _cut(random: Random, part: Part) -> Part:
     return replace(part, cuts=tuple(sorted({random.randint(0, size) for _ in range(count)})))
 
 
-# -- making smaller --------------------------------------------------------------------------------
+# -- shrinking -------------------------------------------------------------------------------------
 
 Whole = TypeVar("Whole", bytes, tuple[Part, ...], tuple[bytes, ...], tuple[int, ...])
 
 
 def smaller(whole: Input) -> Iterator[Input]:
-    """The same with something left out, beginning with much."""
+    """Yield variants of an input with something removed, largest removals first."""
     if whole.has_ended:
         yield replace(whole, has_ended=False)
     parts = whole.parts
@@ -242,7 +242,7 @@ def _less(part: Part) -> Iterator[Part]:
 
 
 def _without(whole: Whole) -> Iterator[Whole]:
-    """The same without one of its halves, quarters ... or, if it is not long, single elements."""
+    """Yield the sequence without each half, quarter and so on, down to single items if short."""
     size = len(whole)
     while size > len(whole) // 100:
         for at in range(0, len(whole), size):
@@ -251,7 +251,7 @@ def _without(whole: Whole) -> Iterator[Whole]:
 
 
 def _shorter(word: bytes) -> Iterator[bytes]:
-    """Less of a word, and at last as much of the same sign."""
+    """Yield prefixes of a word, and finally a run of "x" of the same length."""
     size = len(word)
     while size:
         yield word[:-size]

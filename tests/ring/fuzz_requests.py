@@ -1,21 +1,22 @@
-"""Random bytes of clients, sent through real nutcracker and through ours, until the two differ.
+"""Differential fuzzer: send random client input to real nutcracker and to our proxy.
 
 ```console
-$ python -m tests.ring.fuzz_requests --seed 1 --calls 300000    # some minutes
-$ python -m tests.ring.fuzz_requests --seed 4711 --calls 1      # one of them again
+$ python -m tests.ring.fuzz_requests --seed 1 --calls 300000    # a few minutes
+$ python -m tests.ring.fuzz_requests --seed 4711 --calls 1      # rerun one seed
 ```
 
-A seed makes one client (`fuzz_inputs.py`). What comes back is compared after each piece that it
-sends, with whether the connection is closed. Both proxies stand before the same three servers,
-which say in their replies who they are and what has reached them, so a request that goes elsewhere
-or arrives changed is a difference, too.
+Each seed generates one client (`fuzz_inputs.py`). After each write, the fuzzer compares the bytes
+received and whether the connection is closed. Both proxies use the same three fake servers, whose
+replies contain the server's number and the request it received, so a misrouted or altered request
+also shows up as a difference.
 
-Nothing here waits for silence. After a piece another client asks each server for something; as all
-clients of a proxy share its connections, everything before it was answered once that is.
+The fuzzer never waits for silence. After each write, a second client sends a request to every
+server. All clients share the proxy's server connections, so once those requests are answered, all
+earlier ones have been too.
 
-An input that shows a difference is made smaller as long as it shows one, and what is left is
-printed. Where `book/differences.md` says that ours answers otherwise, a function of `KNOWN` tells
-such a difference from all others.
+An input that shows a difference is shrunk for as long as it still shows one, and then printed. The
+differences documented in `book/differences.md` are recognized by the functions in
+`KNOWN_DIFFERENCES`.
 """
 
 from __future__ import annotations
@@ -49,17 +50,17 @@ from tests.ring.proxy.shards import Manner, Visit, shard
 
 SERVERS = 3
 TRIES_MAX = 2000
-# Who was not answered for so long will never be.
+# A request that is unanswered for this long counts as lost.
 DEAF_S = 30.0
 
 
 @dataclass(frozen=True)
 class Outcome:
-    """What a client hears.
+    """The responses that a client received.
 
     Attributes:
-        heard: after each piece.
-        is_closed: it was hung up on after the last of them.
+        received: The bytes received after each write.
+        is_closed: Whether the proxy closed the connection after the last of them.
     """
 
     heard: tuple[bytes, ...]
@@ -67,13 +68,13 @@ class Outcome:
 
     @property
     def data(self) -> bytes:
-        """All of it."""
+        """All bytes received."""
         return b"".join(self.heard)
 
 
 @dataclass(frozen=True)
 class Finding:
-    """An input that the two answer otherwise."""
+    """An input that the two proxies answer differently."""
 
     input: Input
     theirs: Outcome
@@ -90,7 +91,7 @@ class Finding:
 
 
 def _shown(data: bytes) -> str:
-    """Bytes as Python writes them; of a long run of one sign that sign, and how often it comes."""
+    """Return the repr of bytes, with long runs abbreviated to a character and a count."""
 
     def short(run: re.Match[str]) -> str:
         return f"{run[1]}<{len(run[0]) // len(run[1])}>"
@@ -98,11 +99,11 @@ def _shown(data: bytes) -> str:
     return re.sub(r"(.|\\r\\n)\1{40,}", short, repr(data))
 
 
-# -- what is known to differ -----------------------------------------------------------------------
+# -- known differences -----------------------------------------------------------------------------
 
 
 def _read(found: Finding) -> tuple[list[list[bytes]], bytes]:
-    """The requests of an input up to the first malformed one, and the one that is not all there."""
+    """Return an input's requests up to the first malformed one, and any incomplete remainder."""
     reader = RequestReader()
     data = found.input.data
     try:
@@ -113,7 +114,7 @@ def _read(found: Finding) -> tuple[list[list[bytes]], bytes]:
 
 
 def _refused_sooner(found: Finding) -> bool:
-    """Both hang up, one of them some bytes sooner; replies that were not yet written are lost."""
+    """Both proxies close, one a few bytes earlier, which loses the replies not yet written."""
     theirs, ours = found.theirs, found.ours
     last = min(len(theirs.heard), len(ours.heard)) - 1
     return (
@@ -125,10 +126,10 @@ def _refused_sooner(found: Finding) -> bool:
 
 
 def _refused_unfinished(found: Finding) -> bool:
-    """Only one hangs up on a request that is not all there.
+    """Only one proxy closes on an incomplete request.
 
-    Ours counts the arguments at the name, but waits for the end of a line, and for the whole of an
-    EVAL that may have no keys.
+    Ours checks the argument count as soon as it has the name, but waits for the end of a line, and
+    for the whole of an EVAL that may have no keys.
     """
     if found.theirs.is_closed == found.ours.is_closed:
         return False
@@ -140,7 +141,7 @@ def _refused_unfinished(found: Finding) -> bool:
 
 
 def _failed_in_part(found: Finding) -> bool:
-    """The original hangs up behind the error for an MGET of several keys, one of which failed."""
+    """nutcracker closes the connection after the error for a partly failed multi-key MGET."""
     requests, _ = _read(found)
     return (
         found.theirs.is_closed
@@ -152,12 +153,12 @@ def _failed_in_part(found: Finding) -> bool:
 
 
 def _odd_length(found: Finding) -> bool:
-    """The original takes a length that begins with a zero, and for a key one without any digit."""
+    """nutcracker accepts a length with a leading zero, and a key length without digits."""
     return found.ours.is_closed and re.search(rb"[*$]0\d|\$\r", found.input.data) is not None
 
 
 def _torn_number(found: Finding) -> bool:
-    """The original hangs up when it has the number of an EVAL's keys in two pieces of memory."""
+    """nutcracker closes the connection if EVAL's key count spans two mbufs."""
     if not found.theirs.is_closed or not found.ours.data.startswith(found.theirs.data):
         return False
     for words in _read(found)[0]:
@@ -169,7 +170,7 @@ def _torn_number(found: Finding) -> bool:
 
 
 def _move(found: Finding) -> bool:
-    """The original refuses MOVE only to those who have logged in."""
+    """nutcracker refuses MOVE only for authenticated clients."""
     requests, _ = _read(found)
     return (
         found.ours.is_closed
@@ -190,18 +191,18 @@ KNOWN = (
 )
 
 
-# -- asking ----------------------------------------------------------------------------------------
+# -- querying the proxies --------------------------------------------------------------------------
 
 
 class LostError(Exception):
-    """A proxy does not answer any more, or with what is somebody else's reply."""
+    """A proxy has stopped answering, or has sent another client's reply."""
 
 
 _LINES = re.compile(rb"(?:(?:\+\w+|-ERR [^\r\n]*)\r\n)+").fullmatch
 
 
 class Client(asyncio.Protocol):
-    """A connection that notes what it hears."""
+    """A client connection that records the bytes it receives."""
 
     def __init__(self) -> None:
         self.heard = b""
@@ -223,10 +224,10 @@ class Client(asyncio.Protocol):
         self.is_closed = True
 
     async def ask(self, data: bytes, lines: int) -> None:
-        """Send requests, and wait for so many replies, each of them one line.
+        """Send requests and wait for `lines` single-line replies.
 
         Raises:
-            LostError: there are none, or others.
+            OutOfSyncError: The replies are missing or unexpected.
         """
         self.heard = b""
         self._lines = lines
@@ -247,12 +248,12 @@ async def _connected(proxy: Proxy) -> Client:
 
 
 class Side:
-    """One of the two proxies.
+    """A driver that runs inputs against one of the two proxies.
 
     Args:
-        proxy: it.
-        watcher: a client who may ask.
-        keys: one of each server.
+        proxy: The proxy.
+        watcher: An authenticated client, used to wait for the proxy to finish.
+        keys: One key for each server.
     """
 
     def __init__(self, proxy: Proxy, watcher: Client, keys: list[bytes]) -> None:
@@ -261,7 +262,7 @@ class Side:
         self._round = b"".join(request(b"GET", key) for key in keys)
 
     async def answers(self, tried: Input) -> Outcome:
-        """What a new client hears."""
+        """Send an input on a new connection and return the outcome."""
         client = await _connected(self._proxy)
         heard = []
         try:
@@ -283,9 +284,9 @@ class Side:
             client.transport.abort()
 
     async def _settle(self, client: Client) -> None:
-        """Wait until all that a client has sent is read, and answered by the servers."""
+        """Wait until the proxy has read all of a client's input and the servers have replied."""
         before = -1
-        # Where it is much, it is not taken in one go.
+        # A large input takes several rounds.
         while len(client.heard) > before or client.transport.get_write_buffer_size():
             before = len(client.heard)
             await self._watcher.ask(self._round, SERVERS)
@@ -293,10 +294,10 @@ class Side:
 
 
 class Judge:
-    """Both proxies, with each kind of pool.
+    """A comparison of both proxies, for each pool variant.
 
     Attributes:
-        known: how often there were differences that are known, by the name of their function.
+        known: The number of known differences seen, by the name of the function that matched.
     """
 
     def __init__(self, sides: dict[str, list[Side]]) -> None:
@@ -304,7 +305,7 @@ class Judge:
         self.known = Counter[str]()
 
     async def differs(self, tried: Input) -> Finding | None:
-        """Both answers to an input, if they differ and nobody knows why."""
+        """Return both outcomes for an input if they differ in an unknown way."""
         theirs, ours = [await side.answers(tried) for side in self._sides[tried.pool]]
         if theirs == ours:
             return None
@@ -318,7 +319,7 @@ class Judge:
 
 @asynccontextmanager
 async def judging() -> AsyncIterator[Judge]:
-    """Run nutcracker and ours, before the same servers."""
+    """Run nutcracker and our proxy in front of the same servers."""
     async with AsyncExitStack() as stack:
         manners = [_manner(number) for number in range(SERVERS)]
         servers = [await stack.enter_async_context(shard(manner)) for manner in manners]
@@ -335,7 +336,7 @@ async def judging() -> AsyncIterator[Judge]:
 
 
 def _one_of_each(ours: Proxy) -> list[bytes]:
-    """For each server a key that it has."""
+    """Return one key for each server."""
     assert ours.node is not None
     (pool,) = ours.node.pools.values()
     keys = {pool.index_of(key): key for key in (b"end %d" % number for number in range(100))}
@@ -347,7 +348,7 @@ def _one_of_each(ours: Proxy) -> list[bytes]:
 
 
 def _manner(number: int) -> Manner:
-    """A server that says in its replies who it is and what it was asked."""
+    """Return a server behavior whose replies contain the server's number and the request."""
 
     def manner(visit: Visit, words: list[bytes]) -> None:
         visit.say(_reply(number, words))
@@ -361,7 +362,7 @@ def _reply(number: int, words: list[bytes]) -> bytes:
     if name == b"auth" or (len(keys) == 1 and keys[0].startswith(b"end ")):
         return b"+OK\r\n"
     told = next((REPLIES[word] for word in words if word in REPLIES), None)
-    # Only an error is a reply to all split requests; what else there is must fit together.
+    # A split request can only get a canned error, because other replies must be mergeable.
     if told is not None and (name not in SPLIT or told[:1] == b"-"):
         return told
     if name == b"mset":
@@ -385,7 +386,7 @@ def _echo(number: int, words: list[bytes]) -> bytes:
 
 
 async def shrink(judge: Judge, found: Finding) -> Finding:
-    """The smallest input found that still shows a difference."""
+    """Return the smallest input found that still shows a difference."""
     tries = 0
     is_less = True
     while is_less and tries < TRIES_MAX:
@@ -400,10 +401,10 @@ async def shrink(judge: Judge, found: Finding) -> Finding:
 
 
 async def search(seed: int, calls: int, findings_max: int = 1) -> tuple[list[Finding], str]:
-    """Try this seed and those after it, until there were so many requests or findings.
+    """Try seeds from `seed` on until `calls` requests or `findings_max` findings are reached.
 
     Returns:
-        What was found, and what was done.
+        The findings and a summary of the run.
     """
     began = time.monotonic()
     found: list[Finding] = []

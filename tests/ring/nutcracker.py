@@ -1,8 +1,8 @@
-"""The real nutcracker as judge of placements, in front of servers that say which of them they are.
+"""Real nutcracker as the reference for key placement, in front of self-identifying servers.
 
-A server here is a listener that answers each GET with its own number; whatever a pool answers for a
-key is therefore the number of the server that nutcracker has chosen. Everything but nutcracker runs
-on one event loop, and keys are asked for in pipelines.
+Each fake server answers every GET with its own number, so a pool's reply for a key is the number of
+the server that nutcracker chose. Everything except nutcracker runs on one event loop, and keys are
+requested in pipelines.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ from tests.patience import PATIENCE
 
 START_TIMEOUT_S = 30.0 * PATIENCE
 EJECT_TIMEOUT_S = 60.0 * PATIENCE
-# Of longer ones nutcracker takes much longer for each request.
+# With longer pipelines, nutcracker takes much longer per request.
 PIPELINE = 100
 ANSWER = b"$2\r\n%02d\r\n"
 ANSWER_BYTES = len(ANSWER % 0)
@@ -51,7 +51,7 @@ class Pool:
     hash: str
     distribution: str
     hash_tag: str = ""
-    more: str = ""  # further lines of the file
+    more: str = ""  # extra lines for the file
 
     def text(self, name: str, path: Path) -> str:
         lines = [f"listen: {path}", f"hash: {self.hash}", f"distribution: {self.distribution}"]
@@ -62,13 +62,13 @@ class Pool:
 
 
 def quoted(text: str) -> str:
-    """A text in YAML, in quotes."""
-    # What JSON leaves as it is and YAML does not take.
+    """Return text as a quoted YAML scalar."""
+    # JSON leaves DEL unescaped, but YAML rejects it.
     return json.dumps(text, ensure_ascii=False).replace("\x7f", "\\x7f")
 
 
 class Backend(asyncio.Protocol):
-    """A connection to a server that answers with its number."""
+    """A connection to a fake server that replies with the server's number."""
 
     def __init__(self, number: int, connected: set[asyncio.BaseTransport]) -> None:
         self._answer = ANSWER % number
@@ -87,7 +87,7 @@ class Backend(asyncio.Protocol):
 
 
 class Backends:
-    """Listeners for servers; a server's number is its place in the list that was given."""
+    """Listeners for fake servers, each numbered by its position in the given list."""
 
     def __init__(self) -> None:
         self._listeners: dict[Server, tuple[asyncio.Server, set[asyncio.BaseTransport]]] = {}
@@ -104,7 +104,7 @@ class Backends:
             self._listeners[server] = listener, connected
 
     def stop(self, server: Server) -> None:
-        """Take a server away: whoever connects is refused, whoever is connected is hung up on."""
+        """Stop a server: refuse new connections and abort the existing ones."""
         listener, connected = self._listeners.pop(server)
         listener.close()
         for transport in connected:
@@ -119,7 +119,7 @@ class Backends:
 async def running(
     pools: Sequence[Pool], stats_port: int | None = None
 ) -> AsyncIterator[list[Path]]:
-    """Run nutcracker with these pools; the sockets that they listen on, in the same order."""
+    """Run nutcracker with these pools and yield their socket paths, in the same order."""
     with tempfile.TemporaryDirectory(prefix="redislab-nc-") as folder:
         paths = [Path(folder) / str(number) for number in range(len(pools))]
         file = Path(folder) / "nutcracker.yml"
@@ -143,21 +143,21 @@ async def running(
 
 
 async def ejected(stats_port: int, count: int) -> None:
-    """Wait until nutcracker has ejected so many servers, over all pools."""
+    """Wait until nutcracker has ejected `count` servers, summed over all pools."""
     ejects = 0
     async with asyncio.timeout(EJECT_TIMEOUT_S):
         while ejects < count:
-            await asyncio.sleep(0.05)  # it counts as often
+            await asyncio.sleep(0.05)  # nutcracker's stats interval
             reader, writer = await asyncio.open_connection("127.0.0.1", stats_port)
             with contextlib.closing(writer):
-                # No JSON, where a server's name has a quotation mark.
+                # The stats are not valid JSON if a server name contains a quotation mark.
                 told = re.findall(rb'"server_ejects":(\d+)', await reader.read())
             ejects = sum(map(int, told))
     assert ejects == count
 
 
 def accepts(path: Path) -> bool:
-    """Whether somebody listens on a socket."""
+    """Return whether a Unix socket accepts connections."""
     with socket.socket(socket.AF_UNIX) as probe:
         return probe.connect_ex(str(path)) == 0
 
@@ -167,7 +167,7 @@ def log_text(folder: str) -> str:
 
 
 async def answers(path: Path, keys: Sequence[bytes]) -> list[int]:
-    """The numbers of the servers that a pool sends these keys to."""
+    """Return the numbers of the servers that a pool sends these keys to."""
     reader, writer = await asyncio.open_unix_connection(str(path))
     data = b""
     try:
@@ -184,13 +184,13 @@ async def answers(path: Path, keys: Sequence[bytes]) -> list[int]:
 
 
 def free_servers(count: int, weights: Sequence[int] = (1,)) -> list[Server]:
-    """Servers on ports of 127.0.0.1 that are free, with these weights in turn."""
+    """Return servers on free ports of 127.0.0.1, cycling through the given weights."""
     return [
         Server("127.0.0.1", free_port(), weights[number % len(weights)]) for number in range(count)
     ]
 
 
 def servers_without_ports(count: int) -> list[Server]:
-    """Servers on the port that goes unsaid, each on an address of this machine of its own."""
+    """Return servers on port 11211, which labels omit, each on its own loopback address."""
     first = os.getpid() % 250
     return [Server(f"127.{first}.{number + 1}.11", UNSAID_PORT) for number in range(count)]

@@ -1,8 +1,8 @@
-"""Where nutcracker places keys and where we do: sets of servers and keys to try, and what differs.
+"""Server sets and keys for comparing our placement with nutcracker's.
 
-Sets of servers are chosen for what can go wrong: weights whose shares no float has, labels of all
-kinds, servers too light for a point, one server, many. Keys are of all lengths up to some 200
-bytes: words, binary ones, and such with all sorts of hash tags.
+The server sets target the edge cases: weights whose shares are not exact floats, all kinds of
+labels, servers too light to get a point, one server, and many. The keys have all lengths up to
+about 200 bytes and include text, binary data and all sorts of hash tags.
 """
 
 from __future__ import annotations
@@ -35,7 +35,7 @@ TAGS = {"three": "{}", "uneven weights": "$$", "forty": "{}", "sockets": "}{"}
 
 
 class Difference(NamedTuple):
-    """A key that one puts elsewhere than the other."""
+    """A key that we and nutcracker place on different servers."""
 
     key: bytes
     hash: str
@@ -92,11 +92,11 @@ def keys(seed: str) -> list[bytes]:
 
 
 def differences(name: str, folder: Path) -> tuple[int, list[Difference]]:
-    """Ask nutcracker and ourselves for the keys of a set, with all hashes.
+    """Compare our placement with nutcracker's for a server set, using every hash function.
 
     Returns:
-        How many keys were asked for, and which of them differ; `Placement.owner` and
-        `Placement.indexes_of` are both held against it.
+        The number of lookups and the differences. Both `Placement.owner` and `Placement.indexes_of`
+            are checked.
     """
     servers = set_of_servers(name, folder)
     pools = [
@@ -114,13 +114,13 @@ def differences(name: str, folder: Path) -> tuple[int, list[Difference]]:
 def compared(
     pool: Pool, asked: Sequence[bytes], numbers: Sequence[int], dead: Collection[int] = ()
 ) -> list[Difference]:
-    """What differs between nutcracker's answers for keys and ours.
+    """Return the keys that nutcracker placed differently from our placement.
 
     Args:
-        pool: whose keys they are.
-        asked: the keys.
-        numbers: the servers that nutcracker has asked for them, as places in `pool.servers`.
-        dead: those that it had ejected.
+        pool: The pool that was queried.
+        queried_keys: The keys.
+        numbers: The servers that nutcracker chose, as indexes into `pool.servers`.
+        dead: The indexes of the servers that nutcracker had ejected.
     """
     servers = pool.servers
     placement = Placement(

@@ -1,4 +1,4 @@
-"""Whatever happens to proxies and shards: no reply is lost, doubled or another's, and none late."""
+"""Chaos tests: faults in proxies and shards never lose, duplicate, swap or delay a reply."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ SECONDS = 40.0
 def test_everything_is_answered_and_every_key_is_where_it_belongs(seed: int) -> None:
     report = run(seed, SECONDS)
     assert report.wrong == []
-    # It was felt: there were errors, connections broke, and still most was answered.
+    # The faults had an effect: there were errors, but most requests still succeeded.
     assert 0 < sum(report.errors.values()) < report.requests / 2
     assert report.requests > 2000
     assert report.checked > 1000

@@ -1,4 +1,4 @@
-"""The twelve hashes: values that others publish, the slips that have to stay, and many at once."""
+"""Tests of the twelve hash functions: published vectors, required quirks, and vectorization."""
 
 import zlib
 from random import Random
@@ -9,11 +9,11 @@ from redislab.ring import vectors
 from redislab.ring.hashes import BY_CHARACTERS, BY_WORDS, HASHES, hash_named
 
 PUBLISHED = {
-    # RFC 1321; the first word, lowest byte first.
+    # RFC 1321; the first word, little-endian.
     ("md5", b"abc"): int.from_bytes(bytes.fromhex("90015098"), "little"),
-    # The check values of the catalogs of CRCs, of the digits 1 to 9.
+    # The check value from the CRC catalogs, for the digits 1 to 9.
     ("crc32a", b"123456789"): 0xCBF43926,
-    # The vectors of FNV's authors.
+    # The test vectors of FNV's authors.
     ("fnv1a_32", b"foobar"): 0xBF9CF968,
     ("fnv1_32", b"foobar"): 0x31F0B262,
     ("fnv1a_64", b"foobar"): 0x85944171F73967E8 & 0xFFFFFFFF,
@@ -24,7 +24,7 @@ PUBLISHED = {
 
 
 def lengths():
-    """Every length up to some, and around the bounds at which many keys are treated otherwise."""
+    """Return all short key lengths, plus those around the limit of vectorized hashing."""
     return [*range(1, 41), 254, 255, 256, 257, 258, 1000]
 
 
@@ -76,7 +76,7 @@ def test_many_at_once_are_as_one_by_one(name):
     keys = some_keys()
     one_by_one = [HASHES[name](key) if key else 0 for key in keys]
     assert vectors.as_list(vectors.hashes_of(name, keys)) == one_by_one
-    # Laid side by side with zeros in between, these two look like two others of three bytes.
+    # Joined with NUL separators, these two keys look like two other keys of three bytes.
     disguised = [b"a", b"c\0def"]
     for few in (
         *(keys[:0], keys[:1], [b""] * 50, [b"same-length"] * 50, [b"ab\0"] * 50),

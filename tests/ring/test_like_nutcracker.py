@@ -1,4 +1,4 @@
-"""Each key's server is the one that real nutcracker sends it to, also when servers are ejected."""
+"""Tests that every key goes to the same server as in real nutcracker, also after ejections."""
 
 import asyncio
 import subprocess
@@ -51,7 +51,7 @@ def test_random_takes_every_server_alike_there_and_here_whatever_its_weight():
             backends.close()
 
     for numbers in (ours, asyncio.run(ask())):
-        # 1000 each, and the deviation is 28.
+        # The expected count is 1000 each, with a standard deviation of 28.
         assert all(850 < numbers.count(number) < 1150 for number in range(5))
 
 
@@ -124,7 +124,7 @@ def test_a_server_is_read_or_refused_as_nutcracker_does(text, tmp_path):
         refusal = str(error)
     assert (refusal is None) == (tried.returncode == 0)
     if refusal is not None:
-        # It does not start, and says in its log why.
+        # nutcracker fails to start and logs the reason.
         log = tmp_path / "log"
         subprocess.run([*program, "-o", str(log)], capture_output=True, check=False)
         assert f'conf: directive "servers" {refusal}\n' in log.read_text()

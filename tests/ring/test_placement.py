@@ -1,4 +1,4 @@
-"""Placements: order and labels of servers, tables, ejection, hash tags, what is remembered."""
+"""Tests of placement: server order and labels, tables, ejection, hash tags and caches."""
 
 from collections import Counter
 from random import Random

@@ -1,4 +1,4 @@
-"""The ring for notebooks, what it is compared with, and the four measures."""
+"""Tests of `Ring`, the alternative sharding schemes, and the four measures."""
 
 import math
 from collections import Counter
@@ -30,7 +30,7 @@ KEYS = [f"user:{number * 7919}" for number in range(6000)]
 
 
 def drop_numpy(patch):
-    """Let the ring do without numpy, also for keys that it has hashed with it."""
+    """Disable numpy, and clear the hashes that were cached with it."""
     patch.setattr(vectors, "has_numpy", lambda: False)
     hashes_remembered.clear()
 
@@ -230,7 +230,7 @@ def test_what_holds_for_any_nodes_hash_and_keys(kind, monkeypatch):
         sharding = kind(some_nodes(random, kind), hash=random.choice(list(HASHES)))
         keys = [random.randbytes(random.randint(0, 30)) for _ in range(300)]
         owners = [sharding.owner(key) for key in keys]
-        # Neither the order of keys, nor how they are asked for, nor numpy makes a difference.
+        # The result does not depend on key order, on single or bulk lookup, or on numpy.
         assert sharding.owners(keys) == owners
         assert [sharding.owner(key) for key in reversed(keys)] == owners[::-1]
         again = eval(repr(sharding)) if len(sharding.nodes) <= 8 else sharding
@@ -263,7 +263,7 @@ def test_what_holds_for_any_ring():
             owner, *others = ring.successors(key, len(weights))
             assert ring.owner(key) == ring.point(key).node == owner
             assert sorted([owner, *others]) == sorted(weights)
-            # Who leaves leaves its keys to who comes next.
+            # A removed node's keys go to its successor.
             assert without[owner].owner(key) == others[0]
 
 
@@ -306,7 +306,7 @@ def test_moved_says_from_where_to_where():
 
 
 def test_balance_is_counted_against_what_is_due_by_weight():
-    # Of the numbers 0 to 7 as hashes, slots of 1 and 3 get a quarter and three quarters.
+    # Modula with weights 1 and 3 gives the nodes a quarter and three quarters of the hashes.
     found = balance(Modulo({"a": 1, "b": 3}, hash="md5"), KEYS)
     assert found.fair == {"a": 1500.0, "b": 4500.0}
     ratios = [found.counts["a"] / 1500, found.counts["b"] / 4500]
@@ -341,7 +341,7 @@ def test_monotonicity_counts_what_moved_for_nothing():
 
 
 def views(kind):
-    """What six clients know of six nodes: each misses others, and one to three of them."""
+    """Return six clients' views of six nodes, each missing a different one to three nodes."""
     nodes = [f"n{number}" for number in range(6)]
     lost = [nodes[number:] + nodes[:number] for number in range(6)]
     known = [set(nodes) - set(some[: 1 + number // 2]) for number, some in enumerate(lost)]
@@ -359,7 +359,7 @@ def test_spread_and_load_are_small_on_a_ring_and_large_with_modulo():
         assert found.mean == weighed / len(KEYS)
     ring_load, modulo_load = (load(views(kind), KEYS) for kind in (Ring, Modulo))
     assert ring_load.ratio < 0.8 * modulo_load.ratio
-    # Each pair of a key and an owner counts once in either measure.
+    # Each (key, owner) pair counts once in both measures.
     assert sum(ring_load.counts.values()) == round(ring.mean * len(KEYS))
     assert ring_load.largest == max(ring_load.counts.values())
     assert ring_load.ratio == ring_load.largest / (len(KEYS) / 6)

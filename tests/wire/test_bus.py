@@ -1,4 +1,4 @@
-"""Messages of the cluster bus: what is written is read again, and what is damaged is refused."""
+"""Tests that cluster bus messages round-trip and that corrupt messages are rejected."""
 
 from random import Random
 

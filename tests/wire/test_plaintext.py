@@ -1,4 +1,4 @@
-"""Text as editors and shells save it is read as it was meant, or refused by its cause."""
+"""Tests that text saved by editors and shells is normalized, or rejected with the reason."""
 
 # ruff: noqa: RUF001
 
@@ -33,9 +33,9 @@ UTF16 = TEXT.encode("utf-16-le")
         "\ufeff" + TEXT,
         "\u200e" + TEXT.replace(" ", "\u00a0").replace("\n", "\u2028"),
         TEXT.replace(" 7000", "\u20097000\u200b"),
-        # Read as if it were of Windows's code page, as `read_text()` does there.
+        # Decoded as Windows-1252, as `read_text()` does on Windows.
         (codecs.BOM_UTF8 + PLAIN.replace("上".encode(), b"?")).decode("cp1252"),
-        # Appended by PowerShell to a file that is none of its own.
+        # UTF-16 appended by PowerShell to a UTF-8 file.
         PLAIN[:30] + PLAIN[30:].decode().encode("utf-16-le"),
         PLAIN.replace(b"7000", b"7000\0\0\0") + b"\0",
     ],

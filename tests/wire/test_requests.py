@@ -1,4 +1,4 @@
-"""The parser of requests: the same commands whichever way and in whichever pieces they come."""
+"""Tests that the request parser gives the same commands for every code path and chunking."""
 
 from __future__ import annotations
 
@@ -12,12 +12,12 @@ from redislab.wire.resp import request
 
 
 def encoded(*words: bytes) -> bytes:
-    """A command as a client sends it."""
+    """Encode a command as a RESP array."""
     return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%b\r\n" % (len(w), w) for w in words)
 
 
 def outcome(parser: RequestParser, pieces: list[bytes]) -> tuple[list[list[bytes]], str]:
-    """The commands that come out of these pieces, and the protocol error that ends them."""
+    """Return the commands parsed from the pieces, and the protocol error message, if any."""
     commands: list[list[bytes]] = []
     try:
         for piece in pieces:
@@ -33,7 +33,7 @@ class WithoutShortcuts(RequestParser):
 
 
 def by_hand(data: bytes) -> tuple[list[list[bytes]], str]:
-    """What the parser written in Python alone makes of it."""
+    """Return the outcome of the pure Python parser."""
     return outcome(WithoutShortcuts(), [data])
 
 
@@ -95,7 +95,7 @@ def test_it_counts_the_bytes_of_what_is_not_whole(seed):
     assert parser.unfinished == 0
 
 
-# Other RESP types in the place of bulk strings, with payloads that make up for the signs they lack.
+# Other RESP types in place of bulk strings, with payloads that supply the markers they lack.
 CRAFTED = [
     b"*2\r\n+a\r\n$4\r\n\r\n$x\r\n",
     b"*2\r\n+a$b\r\n$3\r\na\rb\r\n",
@@ -114,10 +114,10 @@ CRAFTED = [
     b"*1\r\n$4\r\nPING\r\n:1\r\n",
     b"*1\r\n$4\r\nPING\r\n*1\r\n$4\r\nPI",
     b"*1\r\n$4\r\nPINGxx*1\r\n$4\r\nPING\r\n",
-    # An argument and what stands in the place of its line end make one up between them.
+    # The end of an argument and the bytes in place of its CRLF together form a CRLF.
     b"*1\r\n$3\r\nab\r\nx",
     b"*2\r\n$3\r\nab\r\nx$1\r\nc\r\n",
-    # What is behind the last whole command makes up for a line end that is missing.
+    # The bytes after the last complete command make up for a missing CRLF.
     b"*2\r\n+a\r\n$1\r\nb\r\n$0\r\n",
     b"*2\r\n$1\r\na\r\r+$\r\n",
     b"*2\r\n$3\r\nGET--$1\r\na\r\n*1\r\n",
@@ -137,7 +137,7 @@ def test_no_other_type_passes_for_a_bulk_string(data):
     assert outcome(RequestParser(), [data]) == by_hand(data)
 
 
-# What hiredis reads, and what it passes over without a look, in pieces.
+# Fragments that hiredis parses, or skips without checking.
 PARTS = [
     *(b"*1\r\n", b"*2\r\n", b"*3\r\n", b"*0\r\n", b"*-1\r\n", b"*1\r\n$4\r\nPING\r\n"),
     *(b"$1\r\n", b"$0\r\n", b"$-1\r\n", b"$0\r\n\r\n", b"$4\r\nPING\r\n", b"$1\r\na\r\n"),
@@ -166,7 +166,7 @@ PARTS = [
 
 
 def random_parts(random: Random) -> bytes:
-    """An array, and then anything."""
+    """Return an array header followed by random fragments."""
     return b"*%d\r\n" % random.choice((1, 2)) + b"".join(
         random.choices(PARTS, k=random.randrange(9))
     )
@@ -181,7 +181,7 @@ def test_values_of_all_types_are_read_alike(seed):
         assert outcome(RequestParser(), [data]) == by_hand(data), data
 
 
-# The same commands in other words than `resp.request` has for them, as far as they are read at all.
+# Non-canonical encodings of commands, some of which the parser rejects.
 OTHER_FORMS = [
     b"PING\r\n",
     b"*01\r\n$4\r\nPING\r\n",

@@ -1,14 +1,14 @@
-"""A proxy that puts each key where nutcracker (twemproxy) puts it.
+"""A Redis proxy that shards keys exactly as nutcracker (twemproxy) does.
 
-In the order in which a newcomer reads it best: `settings.py` is what a configuration says and
-`conf.py` reads it; `commands.py` is the table of what goes through a proxy, `refusals.py` why the
-rest does not. Then the way of a request: `requests.py` takes a client's bytes apart, `plain.py`
-knows where most of them go without that, `session.py` sends each to the server of its key,
-`servers.py` are the connections there, `patience.py` knows how long a reply is waited for,
-`replies.py` takes their bytes apart, and `batches.py` puts the replies in order again.
-`ejection.py` is the table of when a server is left out, `pool.py` ties servers and clients
-together, `stats.py` shows what was counted, `log.py` writes down what happened, and `node.py` is
-the whole. `main.py` makes a program of it, with `options.py` and `explain.py`.
+In reading order: `settings.py` holds the configuration and `conf.py` parses it; `commands.py` lists
+the supported commands and `refusals.py` explains why the others are rejected. Then follow a
+request: `requests.py` parses a client's bytes, `fastpath.py` routes most requests without a full
+parse, `session.py` sends each request to its key's server, `servers.py` has the server connections,
+`timeouts.py` limits the wait for a reply, `replies.py` parses the servers' bytes, and `batches.py`
+restores the order of the replies. `ejection.py` is the state machine for ejecting a server,
+`pool.py` connects servers and clients, `stats.py` reports the counters, `log.py` writes the log,
+and `node.py` is the complete proxy. `main.py` is the command-line program, with `options.py` and
+`explain.py`.
 """
 
 from redislab.ring.proxy.node import ProxyNode

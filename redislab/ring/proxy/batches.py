@@ -1,10 +1,10 @@
-"""What a client asked in one go, and the replies as they come in.
+"""Request batches, which put the servers' replies back into the client's request order.
 
-A `Batch` is the requests of one chunk of a client, with a place for the reply of each. Servers
-answer in any order among each other; a place is known to the connection that its request went out
-on, so a reply finds it, and a client is written the places from the first on as far as they are
-filled. A request that was split is a `Split`: a batch of its own, with a place for each part, that
-fills one place of the batch it belongs to.
+A `Batch` holds the requests from one chunk of client input, with a reply slot for each. Different
+servers reply in any order. The server connection records each request's position in the batch, so
+the reply lands in the right slot, and the client is sent the leading run of filled slots. A request
+that is split across servers is a `SplitRequest`: a batch with one slot per fragment, which fills a
+single slot of its parent batch.
 """
 
 from __future__ import annotations
@@ -23,30 +23,30 @@ _CRLF: Final = b"\r\n"
 
 
 class Failure(bytes):
-    """What a proxy says of a request that no server has answered, without its last line end."""
+    """The proxy's own error reply to a request that no server answered, without the CRLF."""
 
     __slots__ = ()
 
     @classmethod
     def of(cls, number: int) -> Failure:
-        """A failure of the system, by its number; 0 is one that has none."""
+        """Build the reply for an errno value; 0 means an unknown error."""
         return cls(b"-ERR " + (os.strerror(number).encode() if number else b"unknown"))
 
 
 _UNKNOWN: Final = Failure.of(0)
-# Where the parts of a request do not fit together.
+# The reply when the replies to a split request cannot be merged.
 INVALID: Final = Failure.of(errno.EINVAL)
 
 
 class Batch:
-    """Requests of one client, and their replies.
+    """A group of one client's requests and their replies.
 
     Attributes:
-        session: whose they are.
-        replies: each without its last line end; None where it has not come.
-        count, missing: how many there are, and how many have not come.
-        written: how many were written to the client.
-        size: bytes of the requests.
+        session: The client's session.
+        replies: Each reply without its final CRLF, or None if it has not arrived.
+        count, missing: The number of requests, and the number still without a reply.
+        written: The number of replies already written to the client.
+        size: The total size of the requests in bytes.
     """
 
     __slots__ = ("count", "missing", "replies", "session", "size", "written")
@@ -59,18 +59,18 @@ class Batch:
         self.size = size
 
     def answer(self, place: int, reply: bytes) -> None:
-        """Fill a place out of turn."""
+        """Store the reply to the request at `position`."""
         self.replies[place] = reply
         self.missing -= 1
         self.touch()
 
     def fail(self, place: int, failure: Failure) -> None:
-        """Fill a place with what the proxy says itself, and count that."""
+        """Store a proxy error as the reply, and count a forwarding error."""
         self.session.pool.forward_errors += 1
         self.answer(place, failure)
 
     def touch(self) -> None:
-        """Replies have come: write them at the end of the turn."""
+        """Schedule the session's replies to be written at the end of this loop iteration."""
         session = self.session
         if not session.touched:
             session.touched = True
@@ -79,17 +79,18 @@ class Batch:
 
 
 class Split(Batch):
-    """A request that goes to several servers.
+    """A multi-key request that is split into one fragment per server.
 
     Args:
-        command: what it is.
-        words: it.
-        owner: the batch that it belongs to, and `place` in it.
-        targets: the number of the server of each of its keys.
+        command: The command's spec.
+        words: The request's arguments, including the command name.
+        parent: The batch that contains the request.
+        position: The request's position in `parent`.
+        targets: The server index of each key.
 
     Attributes:
-        parts: the number of each server, and the request to it.
-        targets: of each key the place of its server among the parts.
+        parts: The fragments, as pairs of server index and encoded request.
+        targets: For each key, the index of its fragment in `parts`.
     """
 
     __slots__ = ("command", "owner", "parts", "place", "targets")
@@ -97,7 +98,7 @@ class Split(Batch):
     def __init__(
         self, command: Command, words: list[bytes], owner: Batch, place: int, targets: list[int]
     ) -> None:
-        # In the order of the servers, as the original sends them.
+        # Sort by server index, the order in which twemproxy sends fragments.
         servers = sorted(set(targets))
         super().__init__(owner.session, len(servers), 0)
         self.command = command
@@ -112,11 +113,11 @@ class Split(Batch):
         self.parts = list(zip(servers, map(request, words_of), strict=True))
 
     def fail(self, place: int, failure: Failure) -> None:
-        """Fill a place likewise; only the whole is counted."""
+        """Store a proxy error for a fragment; only the whole request counts as an error."""
         self.answer(place, failure)
 
     def touch(self) -> None:
-        """Replies have come: with the last one the request is answered."""
+        """Answer the parent batch once the last fragment's reply has arrived."""
         if self.missing:
             return
         joined = self._joined()
@@ -128,7 +129,8 @@ class Split(Batch):
     def _joined(self) -> bytes:
         replies = [reply or b"" for reply in self.replies]
         join = self.command.join
-        # A server that refuses its part has not failed; for the whole there is one word only.
+        # An error reply from a server is not a proxy failure, so the client gets the generic
+        # INVALID.
         errors = [
             reply if isinstance(reply, Failure) else INVALID
             for reply in replies
@@ -153,7 +155,7 @@ class Split(Batch):
 
 
 def _values(reply: bytes) -> list[bytes]:
-    """The strings of an array as they stand there, without their last line ends; [] for others."""
+    """Return an array's encoded bulk strings without their final CRLF; [] for other replies."""
     if reply[:1] != b"*":
         return []
     values = []
@@ -162,7 +164,7 @@ def _values(reply: bytes) -> list[bytes]:
         end = reply.find(_CRLF, position)
         if reply[position : position + 1] != b"$":
             return []
-        if end < 0:  # only a null can be the last thing of a reply without a line end
+        if end < 0:  # only a final null has no CRLF left
             values.append(reply[position:])
             break
         length = int(reply[position + 1 : end])

@@ -1,10 +1,10 @@
-"""Which commands go through a proxy: where their key is, which are split, answered or refused.
+"""The proxy's command table: key positions, and which commands are split, answered or refused.
 
-One table, in the groups of the original: what decides is how many arguments a command has after its
-key. A command that is not in the table is refused, as is one with another number of arguments than
-its group allows; where Redis itself would complain of the number, it may, for the proxy only looks
-as far as it must to find the key. Follows `redis_parse_req` in `src/proto/nc_redis.c` of twemproxy
-0.5.0, and where that differs from its tables, the program: MOVE is in them and is refused.
+The table uses twemproxy's groups, which are based on the number of arguments after the key. A
+command is refused if it is not in the table or has an argument count that its group does not allow.
+Redis may still reject the count, because the proxy checks only enough to find the key. Follows
+`redis_parse_req` in `src/proto/nc_redis.c` of twemproxy 0.5.0, and its actual behavior where that
+differs from its tables: MOVE is listed there but is refused.
 """
 
 from __future__ import annotations
@@ -13,30 +13,30 @@ from dataclasses import dataclass
 from typing import Final, Literal
 
 # What the proxy does with a command:
-#   forward  sends it as it came to the server of its key (without one, to that of NO_KEY)
-#   split    sends each server its keys and joins the replies
-#   answer   answers it itself
+#   forward  sends it unchanged to its key's server (to NO_KEY's server if it has no key)
+#   split    sends each server its own keys and merges the replies
+#   answer   replies without contacting a server
 How = Literal["forward", "split", "answer"]
-# How the replies of the parts of a split command become one.
+# How the replies to the fragments of a split command are merged.
 Join = Literal["values", "sum", "ok"]
 
 ANY: Final = 2**31 - 1
-# A command without a key goes to the server of this one.
+# A command without a key goes to this key's server.
 NO_KEY: Final = b"placeholder"
 
 
 @dataclass(frozen=True, slots=True)
 class Command:
-    """One command that is let through.
+    """A command that the proxy supports.
 
     Attributes:
-        name: in lower case.
-        least, most: how many words it may have, its name among them.
-        how: what is done with it.
-        key: the place of its first key among the words; 0 for none.
-        step: words from one key to the next, where there are several that count; else 0.
-        join: how the replies of its parts become one.
-        plain: its key is its first argument and it goes to that key's server as it came.
+        name: The command name in lowercase.
+        min_arity, max_arity: The allowed number of arguments, including the command name.
+        handling: Whether the command is forwarded, split or answered by the proxy.
+        key: The position of the first key among the arguments, or 0 if there is none.
+        step: The distance between keys if several keys affect routing, otherwise 0.
+        join: How the replies to the fragments are merged.
+        plain: Whether the first argument is the key and the request is forwarded unchanged.
     """
 
     name: bytes
@@ -99,18 +99,18 @@ def _all() -> dict[bytes, Command]:
         commands.append(Command(name, 4, ANY, key=3, plain=False))
     for name, count in ((b"ping", 1), (b"quit", 1)):
         commands.append(Command(name, count, count, "answer", 0, plain=False))
-    # A password may be as long as a key.
+    # The password has the same length limit as a key.
     commands.append(Command(b"auth", 2, 2, "answer", 1, plain=False))
     return {command.name: command for command in commands}
 
 
 COMMANDS: Final = _all()
-# By both of the spellings that clients use.
+# Indexed by both lowercase and uppercase names, the two spellings that clients use.
 SPELLED: Final = COMMANDS | {name.upper(): command for name, command in COMMANDS.items()}
 
 
 def find(words: list[bytes]) -> Command | None:
-    """The command of a request; None where the proxy refuses it."""
+    """Return the command for a request, or None if the proxy refuses it."""
     name = words[0]
     command = SPELLED.get(name) or COMMANDS.get(name.lower())
     if command is None or not _takes(command, len(words)):
@@ -121,18 +121,18 @@ def find(words: list[bytes]) -> Command | None:
 
 
 def goes(name: bytes, count: int) -> bool:
-    """Whether a command goes through with so many words, as far as these two tell."""
+    """Return whether a command name is supported with `count` arguments, including the name."""
     command = COMMANDS.get(name.lower())
     return command is not None and _takes(command, count)
 
 
 def _takes(command: Command, count: int) -> bool:
-    """Whether it may have so many words; for MSET each key needs a value."""
+    """Return whether `count` arguments are allowed; MSET needs a value for each key."""
     return command.least <= count <= command.most and (command.step != 2 or count % 2 == 1)
 
 
 def is_key(name: bytes, place: int) -> bool:
-    """Whether the word at a place of a request is one of its `keys`."""
+    """Return whether the argument at `position` is one of the command's `keys`."""
     command = COMMANDS.get(name.lower())
     if command is None:
         return False
@@ -140,7 +140,7 @@ def is_key(name: bytes, place: int) -> bool:
 
 
 def keys(command: Command, words: list[bytes]) -> list[bytes]:
-    """The keys of a request that must not be too long: those that decide where it goes."""
+    """Return the keys that determine routing, which are subject to the key length limit."""
     if command.step:
         return words[1 :: command.step]
     return [words[command.key]] if command.key else []

@@ -1,13 +1,13 @@
-"""nutcracker.yml: read, and refused with nutcracker's messages.
+"""Parse and validate nutcracker.yml, with nutcracker's error messages.
 
-The original goes over a file four times, and so does this: its documents, its tokens (no flow
-style, anchors, tags), its structure (pools, directives, one list of servers), and then what it
-says. The first thing that is wrong is told. nutcracker does not say where it is; here the line and
-column are added where YAML has them. Follows `src/nc_conf.c` of twemproxy 0.5.0.
+Like twemproxy, this makes four passes over the file: documents, tokens (no flow style, anchors or
+tags), structure (pools, directives, one server list), and finally the values. The first error is
+reported. nutcracker gives no location; here the line and column are added if the YAML parser
+provides them. Follows `src/nc_conf.c` of twemproxy 0.5.0.
 
-Three things differ. `explain_refusals` is a directive of our own. A pool without `redis: true` is
-one of memcached to the original, and is refused here. `client_connections` is read by the original
-and then ignored; here it holds.
+There are three differences. `explain_refusals` is a redislab extension. A pool without `redis:
+true`, which twemproxy treats as a memcached pool, is rejected. `client_connections`, which
+twemproxy parses but ignores, is enforced.
 """
 
 from __future__ import annotations
@@ -27,22 +27,22 @@ from redislab.ring.servers import INT_MAX, PORT_MAX, Server, decimal, in_order
 from redislab.wire.plaintext import TextError, check_utf8, odd_quotes, plain_text
 
 _DEPTH_MAX: Final = 2
-# PyYAML composes documents by recursion; with libyaml's reader nothing stops that but a crash.
+# PyYAML composes documents recursively; with the libyaml loader, deep nesting would crash it.
 _COMPOSED_MAX: Final = 50
 _PERMISSIONS_MAX: Final = 0o777
 _OCTAL: Final = re.compile(r"[+-]?[0-7]+").match
 _COMMENT: Final = re.compile(rb"(?:^|(?<=\s))#.*")
 _INVALID: Final = "has an invalid value"
-# Libyaml's own reader where PyYAML was built with it, as nutcracker is.
+# Use libyaml, as nutcracker does, if PyYAML was built with it.
 _LOADER: Final[Any] = getattr(yaml, "CLoader", yaml.Loader)
-# The kinds of failure of YAML, by the numbers that libyaml and so nutcracker's messages give them.
+# YAML error types with their libyaml error codes, which appear in nutcracker's messages.
 _FAILURES: Final = (
     (yaml.reader.ReaderError, 2),
     (yaml.scanner.ScannerError, 3),
     (yaml.parser.ParserError, 4),
     (yaml.composer.ComposerError, 5),
 )
-# What a file may not have, with libyaml's numbers.
+# Tokens that are not allowed in the file, with their libyaml token numbers.
 _TOKENS: Final = {
     yaml.DirectiveToken: ("directive", 4),
     yaml.DocumentStartToken: ("document start", 5),
@@ -59,10 +59,10 @@ _TOKENS: Final = {
 
 
 class ConfError(Exception):
-    """A file is refused: the message is nutcracker's line of the log, and where it went wrong.
+    """An invalid config file. The message is nutcracker's log line plus the error's location.
 
     Attributes:
-        line, column: from 1 on; 0 where the whole file is at fault.
+        line, column: The location, starting at 1, or 0 if the error concerns the whole file.
     """
 
     def __init__(self, message: str, mark: yaml.Mark | None = None) -> None:
@@ -74,7 +74,7 @@ class ConfError(Exception):
 
 @dataclass(frozen=True, slots=True)
 class _Word:
-    """A scalar and where it stands."""
+    """A YAML scalar and its location."""
 
     text: str
     mark: yaml.Mark
@@ -82,7 +82,7 @@ class _Word:
 
 @dataclass
 class _Pool:
-    """A pool as it stands in the file: each directive's value, and its servers."""
+    """A pool as written in the file: its directive values and its servers."""
 
     name: _Word
     values: dict[str, Any]
@@ -92,15 +92,15 @@ class _Pool:
 def read_conf(
     text: bytes, file: str, *, resolves: Callable[[str, int], bool] = lambda _host, _port: True
 ) -> ProxyConfig:
-    """Read a configuration.
+    """Parse and validate a configuration.
 
     Args:
-        text: of the file.
-        file: its name, for messages.
-        resolves: whether there is an address to listen on by this host (or path, with port 0).
+        text: The content of the file.
+        file: The file name, for error messages.
+        resolves: Returns whether a listen host (or socket path, with port 0) is usable.
 
     Raises:
-        ConfError: nutcracker would not take it, or we do not speak its protocol.
+        ConfError: nutcracker would reject the file, or a pool uses the memcached protocol.
     """
     text = _plain(text)
     try:
@@ -109,8 +109,8 @@ def read_conf(
         _check_structure(text, file)
         pools = _read_pools(text, resolves)
     except yaml.YAMLError as failure:
-        # Every pass has seen all of the file, so this is the first; nutcracker names the failure
-        # by its number only.
+        # Every pass reads the whole file, so this is the first error. nutcracker reports only its
+        # code.
         raise _failure(failure, "to get next event") from None
     if not pools:
         raise ConfError(f"'{file}' has no pools")
@@ -120,7 +120,7 @@ def read_conf(
 
 
 def _plain(text: bytes) -> bytes:
-    """The text however it was saved; raises ConfError for characters that only look right."""
+    """Normalize the file's encoding; raise ConfError for invalid or look-alike characters."""
     try:
         text = plain_text(text)
         for number, line in enumerate(text.split(b"\n"), 1):
@@ -142,7 +142,7 @@ def _failure(failure: yaml.YAMLError, what: str, text: bytes = b"") -> ConfError
 
 
 def _tab(text: bytes, mark: yaml.Mark | None) -> str:
-    """What to do about a tab, which looks like the spaces that it stands for."""
+    """Return a hint if the error is at a tab, which is easily mistaken for spaces."""
     if mark is None or mark.line >= text.count(b"\n") + 1:
         return ""
     char = text.split(b"\n")[mark.line].decode()[mark.column :][:1]
@@ -150,7 +150,7 @@ def _tab(text: bytes, mark: yaml.Mark | None) -> str:
 
 
 def _problem(failure: yaml.YAMLError) -> str:
-    """What YAML itself says, which nutcracker keeps to itself."""
+    """Return the YAML parser's own description of the error, which nutcracker omits."""
     problem = getattr(failure, "problem", None) or getattr(failure, "reason", None)
     return f": {problem}" if problem else ""
 
@@ -159,7 +159,7 @@ def _problem(failure: yaml.YAMLError) -> str:
 
 
 def _check_documents(text: bytes, file: str) -> None:
-    """There has to be one document; what is nested deeply is left to the passes that refuse it."""
+    """Check that there is exactly one document. Later passes reject deeply nested input."""
     try:
         if _depth(text) > _COMPOSED_MAX:
             return
@@ -171,7 +171,7 @@ def _check_documents(text: bytes, file: str) -> None:
 
 
 def _depth(text: bytes) -> int:
-    """How deeply mappings and lists stand in each other."""
+    """Return the maximum nesting depth of mappings and lists."""
     depth = deepest = 0
     for event in yaml.parse(text, _LOADER):
         if isinstance(event, yaml.CollectionStartEvent):
@@ -183,7 +183,7 @@ def _depth(text: bytes) -> int:
 
 
 def _check_tokens(text: bytes) -> None:
-    """Only mappings, lists and scalars in block style are allowed."""
+    """Check that the file has only block-style mappings, lists and scalars."""
     for token in yaml.scan(text, _LOADER):
         if type(token) in _TOKENS:
             name, number = _TOKENS[type(token)]
@@ -195,7 +195,7 @@ def _check_tokens(text: bytes) -> None:
 
 
 def _check_structure(text: bytes, file: str) -> None:
-    """Pools, in each directives with values, and one list of servers in each."""
+    """Check that the file is a mapping of pools, each with directives and one server list."""
     depth = 0
     counts = [0] * (_DEPTH_MAX + 1)
     has_list = False
@@ -230,14 +230,14 @@ def _check_structure(text: bytes, file: str) -> None:
             elif depth == 1 and counts[depth] != 0:
                 problem = f'has invalid mapping "key:" at depth {depth}'
             elif depth == _DEPTH_MAX and counts[depth] == 2:
-                counts[depth] = 0  # a directive and its value are over
+                counts[depth] = 0  # a directive and its value are complete
             counts[depth] += 1
         if problem:
             raise ConfError(f"'{file}' {problem}", event.start_mark)
 
 
 def _read_pools(text: bytes, resolves: Callable[[str, int], bool]) -> list[_Pool]:
-    """What the file says, with its first mistake told."""
+    """Parse the directives of all pools; raise ConfError at the first invalid one."""
     pools: list[_Pool] = []
     for name, directives in _trees(yaml.parse(text, _LOADER)):
         if not name.text:
@@ -261,9 +261,9 @@ def _read_pools(text: bytes, resolves: Callable[[str, int], bool]) -> list[_Pool
 
 
 def _trees(events: Iterable[yaml.Event]) -> Iterator[tuple[_Word, Iterator[tuple[_Word, _Word]]]]:
-    """The pools of a file of the right structure: a name, and pairs of directive and value.
+    """Yield each pool's name and (directive, value) pairs from a structurally valid file.
 
-    A list of servers is as many pairs. The pairs of a pool have to be used up before the next.
+    A server list yields one pair per server. Consume a pool's pairs before moving to the next pool.
     """
     rest = iter(events)
     for event in rest:
@@ -273,7 +273,7 @@ def _trees(events: Iterable[yaml.Event]) -> Iterator[tuple[_Word, Iterator[tuple
 
 
 def _word(event: yaml.ScalarEvent) -> _Word:
-    """A scalar as the original has it, whose strings end at the first zero byte."""
+    """Convert a scalar event, truncating it at the first NUL like twemproxy's C strings."""
     return _Word(event.value.partition("\0")[0], event.start_mark)
 
 
@@ -355,7 +355,7 @@ def _listen(text: str) -> Listen:
         path, space, digits = text.rpartition(" ")
         if not space:
             return Listen(text, text, 0)
-        # As strtol reads them: up to the first sign that is no digit of an octal number.
+        # Like strtol, stop at the first character that is not an octal digit.
         octal = _OCTAL(digits)
         permissions = int(octal[0], 8) if octal is not None else 0
         if not 0 <= permissions <= _PERMISSIONS_MAX:
@@ -381,7 +381,7 @@ def _add_server(pool: _Pool, key: str, text: str) -> None:
 
 
 def _number(text: str) -> int | None:
-    """A number of decimal digits that an int of C holds; None if it is none."""
+    """Parse a decimal number that fits in a C int; return None otherwise."""
     number = decimal(text)
     return None if number is None or number > INT_MAX else number
 
@@ -408,11 +408,11 @@ _DIRECTIVES: Final[dict[str, Callable[[_Pool, str, str], None]]] = {
 }
 
 
-# -- what has to fit together ----------------------------------------------------------------------
+# -- cross-checks ----------------------------------------------------------------------------------
 
 
 def _checked(pool: _Pool) -> PoolConfig:
-    """A pool with its defaults; raises ConfError for what is missing or does not fit."""
+    """Build a pool config with defaults; raise ConfError for missing or conflicting values."""
     name, values, mark = pool.name.text, pool.values, pool.name.mark
     if "listen" not in values:
         raise ConfError('directive "listen:" is missing', mark)
@@ -439,7 +439,7 @@ def _checked(pool: _Pool) -> PoolConfig:
 
 
 def _check_twins(configs: list[PoolConfig], file: str) -> None:
-    """No two pools listen on one address or have one name."""
+    """Check that no two pools share a listen address or a name."""
     by_address = sorted(configs, key=lambda pool: _order(pool.listen.text))
     for one, other in pairwise(by_address):
         if one.listen.text == other.listen.text:
@@ -454,6 +454,6 @@ def _check_twins(configs: list[PoolConfig], file: str) -> None:
 
 
 def _order(text: str) -> tuple[int, bytes]:
-    """How nutcracker compares: the shorter first, then by bytes."""
+    """Return nutcracker's sort key for a string: its length, then its bytes."""
     data = text.encode()
     return len(data), data

@@ -1,13 +1,13 @@
-"""When a server is left out for a while: a table of states.
+"""The state machine that temporarily ejects a failing server from its pool.
 
-With `auto_eject_hosts` each connection to a server that ends counts as a failure, whatever ended
-it: nobody listens, a request took longer than `timeout`, the server hung up or sent no reply. At
-`server_failure_limit` of them the server is ejected: its keys go to the others. A reply sets the
-count back, and so does the ejection. After `server_retry_timeout` the server has its keys again;
-one that is still dead costs as many failures again. Follows `server_failure`, `server_ok` and
-`server_pool_update` in `src/nc_server.c` of twemproxy 0.5.0.
+With `auto_eject_hosts`, every closed server connection counts as a failure, whatever the cause:
+connection refused, a request exceeding `timeout`, a close by the server, or an invalid reply. After
+`server_failure_limit` failures the server is ejected and its keys go to the other servers. A reply
+resets the count, and so does the ejection. After `server_retry_timeout` the server gets its keys
+back; if it is still down, it takes the same number of failures to eject it again. Follows
+`server_failure`, `server_ok` and `server_pool_update` in `src/nc_server.c` of twemproxy 0.5.0.
 
-It is a table so that there is one place to look, and so that the book draws its picture from it.
+The rules are a table so that they are in one place and the book can draw its diagram from them.
 """
 
 from __future__ import annotations
@@ -18,14 +18,14 @@ from typing import Final
 
 
 class State(StrEnum):
-    """What a pool thinks of a server."""
+    """A server's state in its pool."""
 
     LIVE = "live"
     EJECTED = "ejected"
 
 
 class Event(StrEnum):
-    """What happens to a server."""
+    """An event that affects a server's health."""
 
     REPLY = "a reply came"
     FAILURE = "a connection ended"
@@ -34,7 +34,7 @@ class Event(StrEnum):
 
 
 class Action(StrEnum):
-    """What is done then."""
+    """An action taken on a transition."""
 
     RESET = "set the count of failures to 0"
     COUNT = "count one more failure"
@@ -44,12 +44,12 @@ class Action(StrEnum):
 
 @dataclass(frozen=True, slots=True)
 class Rule:
-    """A line of the table.
+    """A transition of the state machine.
 
     Attributes:
-        state, event: when it holds.
-        actions: what is done, in order.
-        leads_to: the state after it.
+        state, event: The current state and the event that triggers the transition.
+        actions: The actions to take, in order.
+        leads_to: The next state.
     """
 
     state: State
@@ -62,7 +62,7 @@ RULES: Final = (
     Rule(State.LIVE, Event.REPLY, (Action.RESET,), State.LIVE),
     Rule(State.LIVE, Event.FAILURE, (Action.COUNT,), State.LIVE),
     Rule(State.LIVE, Event.LAST_FAILURE, (Action.RESET, Action.EJECT), State.EJECTED),
-    # Requests that were sent before may still be answered, or fail.
+    # Requests sent before the ejection may still get a reply or fail.
     Rule(State.EJECTED, Event.REPLY, (Action.RESET,), State.EJECTED),
     Rule(State.EJECTED, Event.FAILURE, (Action.COUNT,), State.EJECTED),
     Rule(State.EJECTED, Event.LAST_FAILURE, (Action.RESET, Action.EJECT), State.EJECTED),
@@ -72,14 +72,14 @@ _BY_STATE: Final = {(rule.state, rule.event): rule for rule in RULES}
 
 
 class Health:
-    """What a pool knows of one server's health.
+    """One server's ejection state and failure count.
 
     Args:
-        limit: so many failures in a row eject it; 0 where no server is ever ejected.
+        limit: The number of consecutive failures that ejects the server; 0 disables ejection.
 
     Attributes:
-        state: what it is.
-        failures: those since the last reply or ejection.
+        state: Whether the server is live or ejected.
+        failures: The number of failures since the last reply or ejection.
     """
 
     __slots__ = ("failures", "limit", "state")
@@ -90,13 +90,13 @@ class Health:
         self.failures = 0
 
     def happened(self, event: Event) -> tuple[Action, ...]:
-        """Go by the table.
+        """Apply the transition for an event.
 
         Args:
-            event: REPLY, FAILURE (which becomes LAST_FAILURE by itself) or TIME_UP.
+            event: REPLY, FAILURE (promoted to LAST_FAILURE at the limit) or TIME_UP.
 
         Returns:
-            What was done; EJECT and RETURN are left to the caller.
+            The transition's actions. The caller must carry out EJECT and RETURN.
         """
         if event is Event.FAILURE and self.failures + 1 >= self.limit:
             event = Event.LAST_FAILURE

@@ -1,4 +1,4 @@
-"""`redislab proxy --explain KEY`: which server has a key, and why."""
+"""`redislab proxy --explain KEY`: show which server owns a key, and why."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from redislab.ring.proxy.settings import PoolConfig
 
 
 def explained(pool: PoolConfig, key: bytes) -> str:
-    """A paragraph on where a pool has a key, with all servers live."""
+    """Return a report of how a pool places a key when all servers are live."""
     placement = Placement(
         pool.servers,
         hash=pool.hash,

@@ -1,8 +1,8 @@
-"""The log of a proxy: nutcracker's levels and the form of its lines.
+"""The proxy's log, with nutcracker's levels and line format.
 
     [2026-11-25 10:46:25.123] listening on '127.0.0.1:22121' in redis pool 'alpha' with 3 servers
 
-The original puts the place in its source before each message; here there is none. Follows
+twemproxy prefixes each message with its source location, which is omitted here. Follows
 `src/nc_log.c` of twemproxy 0.5.0.
 """
 
@@ -25,7 +25,7 @@ class Log:
     """The log of one proxy.
 
     Attributes:
-        level: lines above it are dropped.
+        level: The verbosity. Messages with a higher level are dropped.
     """
 
     def __init__(self, environment: Environment, level: int = DEFAULT) -> None:
@@ -33,26 +33,26 @@ class Log:
         self.level = level
 
     def always(self, message: str) -> None:
-        """Write one line, whatever the level."""
+        """Write a line regardless of the log level."""
         self.environment.log(f"[{self._time()}] {message}")
 
     def problem(self, message: str) -> None:
-        """Something has gone wrong."""
+        """Log an error."""
         if self.level >= ERROR:
             self.always(message)
 
     def warning(self, message: str) -> None:
-        """Something may go wrong."""
+        """Log a warning."""
         if self.level >= WARNING:
             self.always(message)
 
     def notice(self, message: str) -> None:
-        """What is told by default."""
+        """Log a notice, the most verbose level that is enabled by default."""
         if self.level >= NOTICE:
             self.always(message)
 
     def info(self, message: str) -> None:
-        """What is told with -v 6."""
+        """Log an informational message, enabled by `-v 6`."""
         if self.level >= INFO:
             self.always(message)
 
@@ -63,13 +63,13 @@ class Log:
 
 
 def shown(word: bytes) -> str:
-    """A word of a client, short and on one line."""
+    """Return a client-supplied argument as short, printable, single-line text."""
     text = word[:_SHOWN_MAX].decode("utf-8", "replace")
     return "".join(char if char.isprintable() else "." for char in text)
 
 
 def reason(failure: Exception) -> str:
-    """What has failed, in the words of the system, without what asyncio says around them."""
+    """Return the operating system's text for an error, without asyncio's additions."""
     if not isinstance(failure, OSError):
         return str(failure)
     number = failure.errno or 0

@@ -1,7 +1,6 @@
-"""`redislab proxy`: a proxy as a program, with the options, words and exit codes of nutcracker.
+"""The `redislab proxy` program, with nutcracker's options, messages and exit codes.
 
-Follows `src/nc.c` and `src/nc_signal.c` of twemproxy 0.5.0. The event loop is uvloop's where that
-is installed.
+Follows `src/nc.c` and `src/nc_signal.c` of twemproxy 0.5.0. Uses uvloop if it is installed.
 """
 
 from __future__ import annotations
@@ -29,7 +28,7 @@ from redislab.server.files import open_text
 from redislab.server.machine import ignore_signals, on_signals, open_files_max, run
 from redislab.server.main import Sink, environment, go_to_background
 
-_PATH_ROOM: Final = 108  # bytes of the path of a socket, with its end
+_PATH_ROOM: Final = 108  # bytes in a Unix socket path, including the NUL
 
 _USAGE: Final = """\
 Usage: redislab proxy [-?hVdDt] [-v verbosity level] [-o output file]
@@ -97,13 +96,13 @@ Try it:
 
 
 def main(argv: list[str]) -> int:
-    """Run a proxy until it is told to stop.
+    """Run a proxy until a signal stops it.
 
     Args:
-        argv: what nutcracker takes.
+        argv: nutcracker's command-line arguments.
 
     Returns:
-        The exit code, as nutcracker's: 0 after -h, -V, -D, a -t that went well and SIGTERM, else 1.
+        nutcracker's exit code: 0 after -h, -V, -D, a successful -t or SIGTERM, otherwise 1.
     """
     if "-?" in argv:
         argv = ["-h"]
@@ -113,7 +112,7 @@ def main(argv: list[str]) -> int:
         _say(f"redislab proxy: {wrong}\n{_USAGE}`redislab proxy --help` tells of each of them.\n")
         return 1
     if options.version:
-        # What was asked for goes to standard output, and so into a pager; nutcracker's does not.
+        # Unlike nutcracker, write requested output to stdout so that it can be piped to a pager.
         told = f"This is redislab-{__version__}, which stands in for nutcracker-{VERSION}\n\n"
         told += HELP if options.help else ""
         sys.stdout.write(told + (describe() if options.describe_stats else ""))
@@ -128,7 +127,7 @@ def _say(text: str) -> None:
 
 
 def _look(options: Options) -> int:
-    """-t and --explain."""
+    """Handle -t and --explain, which do not start the proxy."""
     try:
         config = _read(options)
     except ConfError as wrong:
@@ -143,7 +142,7 @@ def _look(options: Options) -> int:
 
 
 def _read(options: Options) -> ProxyConfig:
-    """The configuration; raises ConfError, also for a file that cannot be read."""
+    """Load the config file; raise ConfError if it is invalid or unreadable."""
     file = options.conf_file
     try:
         text = Path(file).read_bytes()
@@ -158,7 +157,7 @@ def _read(options: Options) -> ProxyConfig:
 
 
 def _resolves(host: str, port: int) -> bool:
-    """Whether there is such an address to listen on."""
+    """Return whether a listen host resolves, or a Unix socket path is short enough."""
     if not port:
         return len(os.fsencode(host)) < _PATH_ROOM
     try:
@@ -176,13 +175,13 @@ def _serve(options: Options) -> int:
         reason = os.strerror(failure.errno or 0)
         _say(f"opening log file '{options.output}' failed: {reason}\n")
         return 1
-    # One that comes while it starts ends nothing.
+    # These signals must not kill the process during startup.
     ignore_signals("SIGHUP", "SIGUSR1", "SIGUSR2", "SIGTTIN", "SIGTTOU")
     if options.daemonize and not hasattr(os, "fork"):
         _say("redislab proxy: this system has no daemons, so it goes on in the foreground\n")
     elif options.daemonize:
         go_to_background()
-        os.umask(0)  # as the original does: everybody may come to a pool's socket
+        os.umask(0)  # like twemproxy: any user may connect to a pool's socket
     surroundings = environment(sink, socket.gethostname())
     log = Log(surroundings, options.verbose)
     log.always(
@@ -206,7 +205,8 @@ async def _run(node: ProxyNode, options: Options) -> int:
         await node.start()
     except OSError:
         return 1
-    # Not sooner: one that cannot have its addresses must not take the file of the one that has.
+    # Write the pid file only after binding, so that a proxy that fails to bind does not overwrite
+    # the running proxy's file.
     pid_file = Path(options.pid_file) if options.pid_file else None
     if pid_file is not None:
         try:
@@ -226,7 +226,7 @@ async def _run(node: ProxyNode, options: Options) -> int:
 
 async def _until_stopped(node: ProxyNode, options: Options) -> int:
     loop = asyncio.get_running_loop()
-    # What is there now is there to stay, so nobody needs to look whether it is garbage.
+    # The objects that exist at this point are long-lived, so exempt them from garbage collection.
     gc.freeze()
     code = 0
     is_hung_up = asyncio.Event()
@@ -265,7 +265,7 @@ async def _until_stopped(node: ProxyNode, options: Options) -> int:
 
 
 async def _reload_always(node: ProxyNode, options: Options, is_hung_up: asyncio.Event) -> None:
-    """Read the configuration again whenever it is wished: one at a time, the last one for sure."""
+    """Reload the configuration on request, one at a time, never missing the last request."""
     while True:
         await is_hung_up.wait()
         is_hung_up.clear()

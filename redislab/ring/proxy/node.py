@@ -1,8 +1,8 @@
-"""A whole proxy: the pools of a file, and the stats.
+"""The complete proxy: all pools of a config file, plus the stats port.
 
-It is a node as worlds run them: plain asyncio, without a clock, chance, log or disk of its own, so
-that the same code runs in virtual time and in real time. Does what `src/nc_core.c` does in
-twemproxy 0.5.0, and what is not there: it changes to another configuration while it runs.
+It is a node that worlds can run: plain asyncio with no clock, randomness, log or disk of its own,
+so the same code runs in virtual and in real time. It corresponds to `src/nc_core.c` of twemproxy
+0.5.0, and adds configuration reloading at run time.
 """
 
 from __future__ import annotations
@@ -20,9 +20,9 @@ if TYPE_CHECKING:
     from redislab.ring.proxy.settings import PoolConfig, ProxyConfig
     from redislab.server.environment import Environment
 
-# Of the files that a process may have open so many are neither of clients nor of servers.
+# File descriptors reserved for uses other than client and server connections.
 OTHER_FILES: Final = 32
-# A pool, what it is to go by, and where it is to listen; None for where it does.
+# A pool, its new config, and its new listener (None if the address is unchanged).
 _Opened = tuple[Pool, "PoolConfig", asyncio.AbstractServer | None]
 
 
@@ -30,15 +30,15 @@ class ProxyNode:
     """One proxy.
 
     Args:
-        config: its pools and where its stats are shown.
-        environment: its clocks, random source and log.
-        level: of the log.
-        files: how many open files the process may have; 0 for any number.
+        config: The pools and the stats address.
+        environment: The clocks, random number generator and log.
+        level: The log level.
+        files: The process's limit on open files, or 0 for no limit.
 
     Attributes:
-        pools: by name, in the order of the configuration.
-        since: when it was started, in seconds since the epoch.
-        stopped: set once it has ended. Made by `start`.
+        pools: The pools by name, in configuration order.
+        since: The start time, in seconds since the epoch.
+        stopped: An event that is set once the proxy has stopped. Created by `start`.
     """
 
     def __init__(
@@ -61,13 +61,13 @@ class ProxyNode:
         self._loop: asyncio.AbstractEventLoop
         self._turn: Turn
 
-    # -- life ----------------------------------------------------------------------------------
+    # -- lifecycle -----------------------------------------------------------------------------
 
     async def start(self) -> None:
-        """Listen for all pools, and for those who want to see the stats.
+        """Start listening on the stats port and on every pool's address.
 
         Raises:
-            OSError: an address cannot be had; then nothing listens.
+            OSError: An address cannot be bound. All listeners are closed in that case.
         """
         self._loop = asyncio.get_running_loop()
         self._turn = Turn(self._loop)
@@ -76,7 +76,7 @@ class ProxyNode:
         config = self.config
         self._limit_clients()
         try:
-            # First, as the original does it: whom a pool answers finds the stats there as well.
+            # Like twemproxy, bind the stats port first, so that it is up once any pool answers.
             if config.stats_port:
                 await self._show_stats(config.stats_host, config.stats_port)
             for pool_config in config.pools:
@@ -105,7 +105,7 @@ class ProxyNode:
         )
 
     def _limit_clients(self) -> None:
-        """Keep files for the connections to all servers, whoever else comes."""
+        """Limit the clients so that enough file descriptors remain for all server connections."""
         if self._files:
             pools = self.config.pools
             needed = sum(pool.server_connections * len(pool.servers) + 1 for pool in pools)
@@ -125,29 +125,29 @@ class ProxyNode:
         return listener
 
     async def stop(self) -> None:
-        """End; what is under way is lost, as with the original."""
+        """Stop the proxy. As with twemproxy, requests in flight are lost."""
         self.abort()
 
     def abort(self) -> None:
-        """Drop everything at once."""
+        """Close all listeners and connections immediately."""
         if self._stats is not None:
             self._stats.close()
         for pool in self.pools.values():
             pool.close()
         self.stopped.set()
 
-    # -- another configuration -------------------------------------------------------------------
+    # -- reloading -------------------------------------------------------------------------------
 
     async def reload(self, config: ProxyConfig) -> bool:
-        """Change to another configuration, all of it or nothing.
+        """Switch to a new configuration atomically.
 
-        A pool goes on under another name as long as it listens on the same address, and at another
-        address as long as it has the same name; its clients stay, and connections to servers that
-        it still has. Only the clients of a pool that is gone are hung up on. The options of the
-        command line stay what they are. One that comes while another is under way waits for it.
+        A pool survives a rename if it keeps its address, and an address change if it keeps its
+        name. It keeps its clients and its connections to the servers that remain. Only the clients
+        of removed pools are disconnected. Command-line options are unaffected. Concurrent reloads
+        run one at a time.
 
         Returns:
-            Whether it was done: not if an address cannot be had, or the proxy is stopped meanwhile.
+            True on success; False if an address cannot be bound or the proxy stops meanwhile.
         """
         async with self._reloading:
             return await self._reload(config)
@@ -184,15 +184,15 @@ class ProxyNode:
         return True
 
     def _give_up(self, opened: list[_Opened]) -> None:
-        """Close what was opened for a configuration that is not taken."""
+        """Close the listeners and pools that were opened for a rejected configuration."""
         for pool, _, listener in opened:
             if listener is not None:
                 listener.close()
             if pool not in self.pools.values():
-                pool.close()  # somebody may have come to it already
+                pool.close()  # a client may have connected already
 
     def _matched(self, config: ProxyConfig) -> list[tuple[PoolConfig, Pool | None]]:
-        """For each pool of a configuration the present one that becomes it."""
+        """Pair each pool of a new configuration with the running pool that it replaces, if any."""
         by_address = {pool.config.listen.text: pool for pool in self.pools.values()}
         taken = [by_address.get(new.listen.text) for new in config.pools]
         matched: list[tuple[PoolConfig, Pool | None]] = []

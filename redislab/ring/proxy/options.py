@@ -1,8 +1,8 @@
-"""The options of `redislab proxy`: those of nutcracker, and two of our own.
+"""The command-line options of `redislab proxy`: nutcracker's, plus `--explain`.
 
-They are read as getopt_long does it: short ones can be joined (-dt) and have their value attached
-(-s22222), long ones can be shortened (--conf). Follows `nc_get_options` in `src/nc.c` of twemproxy
-0.5.0, whose words are used where something is wrong with an option.
+They are parsed like getopt_long: short options can be combined (-dt) or have their value attached
+(-s22222), and long options can be abbreviated (--conf). Follows `nc_get_options` in `src/nc.c` of
+twemproxy 0.5.0 and uses its error messages.
 """
 
 from __future__ import annotations
@@ -38,15 +38,15 @@ _NEEDS: Final = (
 
 
 class OptionError(Exception):
-    """An option that cannot be taken; the message says which and why."""
+    """An invalid command-line option. The message names the option and the problem."""
 
 
 @dataclass
 class Options:
-    """What was asked for.
+    """The parsed command-line options.
 
     Attributes:
-        explain: keys to be explained, in order; each is all that is done then.
+        explain: The keys to explain, in order. If there are any, the proxy does not start.
     """
 
     help: bool = False
@@ -65,10 +65,11 @@ class Options:
 
 
 def read_options(argv: list[str]) -> Options:
-    """Read a command line.
+    """Parse a command line.
 
     Raises:
-        OptionError: in nutcracker's words; or an option that is none of ours to have.
+        OptionError: An option is invalid (with nutcracker's message), or there is a positional
+            argument.
     """
     options = Options()
     try:
@@ -104,7 +105,7 @@ def _take(options: Options, name: str, value: str) -> None:
         if not 0 < options.stats_port <= PORT_MAX:
             raise OptionError(f"option -s value {options.stats_port} is not a valid port")
     elif name == "i":
-        _number(name, value)  # the stats shown are never old
+        _number(name, value)  # validated but ignored: the stats are always current
     elif name == "m":
         options.mbuf_size = _mbuf_size(value)
     elif name == "o":

@@ -1,10 +1,10 @@
-"""How long a server is waited for: the clock of one connection, which is fair to a healthy server.
+"""The request timeout of a server connection, designed not to blame a healthy server.
 
-Time counts from the moment at which the proxy hands a request over, not from when its client has
-sent it: taking a large one apart may take longer than a server has. When time is up, what has come
-is read before the server is blamed. A proxy that notices late, because it was busy or stopped,
-gives the server as much time again as it came late, once. `core_timeout` in `src/nc_core.c` of
-twemproxy 0.5.0 reads first, too, and waits anew after a stop.
+The timeout starts when the proxy hands a request to the connection, not when the client sent it,
+because parsing a large request can take longer than the timeout. When the timer fires, pending
+input is read before the server is blamed. If the proxy checks late because it was busy or
+suspended, it extends the deadline once, by the length of that delay. `core_timeout` in
+`src/nc_core.c` of twemproxy 0.5.0 also reads first, and waits again after a suspension.
 """
 
 from __future__ import annotations
@@ -16,19 +16,19 @@ from typing import Final
 
 from redislab.server.reading import after_reading
 
-_CLOCK_S: Final = 1e-6  # differences of times are no more exact than this
+_CLOCK_S: Final = 1e-6  # the precision of time differences
 
 
 class Patience:
-    """The clock of one connection.
+    """The timer for the outstanding requests of one server connection.
 
     Args:
-        loop: the proxy's loop.
-        clock: seconds; unlike a loop's own time it goes on while a turn lasts.
-        give_up: called when a reply has taken too long.
+        loop: The proxy's event loop.
+        clock: Returns the time in seconds. Unlike loop time, it advances during a loop iteration.
+        on_timeout: Called when a reply is overdue.
 
     Attributes:
-        answered: how many replies have come; whoever reads them counts them here.
+        answered: The number of replies received, which the connection increments.
     """
 
     def __init__(
@@ -42,18 +42,18 @@ class Patience:
         self._clock = clock
         self._give_up = give_up
         self._seconds = 0.0
-        # Which requests, up to what number, were handed over when. An entry goes as soon as they
-        # are answered and others come, so there are never more than requests under way.
+        # Pairs of (number of the last request, time handed over). Answered entries are dropped when
+        # new requests arrive, so there are never more entries than requests in flight.
         self._asked: deque[tuple[int, float]] = deque()
-        self._prolonged = -1  # the entry that was given more time
+        self._prolonged = -1  # the entry whose deadline was extended
         self._timer: asyncio.TimerHandle | None = None
 
     def ask(self, waiting: int, seconds: float) -> None:
-        """Requests were handed over.
+        """Record that requests were handed to the connection, and start the timer if needed.
 
         Args:
-            waiting: how many wait for their replies now.
-            seconds: how long a reply may take.
+            waiting: The number of requests now awaiting a reply.
+            seconds: The timeout.
         """
         self._seconds = seconds
         self._drop_answered()
@@ -62,7 +62,7 @@ class Patience:
             self._look_in(seconds)
 
     def forget(self) -> None:
-        """Nobody waits any more."""
+        """Drop all pending requests and cancel the timer."""
         self._asked.clear()
         self._prolonged = -1
         self._stop()
@@ -81,7 +81,7 @@ class Patience:
             self._timer = None
 
     def _look(self) -> None:
-        """Give up if the oldest request still has no reply; else look again in time."""
+        """Time out if the oldest request is overdue; otherwise schedule the next check."""
         self._stop()
         self._drop_answered()
         if not self._asked:

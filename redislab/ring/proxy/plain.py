@@ -1,10 +1,10 @@
-"""The short way of plain requests, as nearly all are: from their bytes to the number of a server.
+"""The routing fast path: map the raw bytes of a plain request to a server index.
 
-A plain request has its key as its first argument and goes to that key's server as it came. To know
-where, its words need not be taken out: a name or a key is as good with its length before it, and
-one that was found in a table had the right one. Most requests that come by themselves are a name, a
-key and at most one value; where these go is remembered by the bytes before the value, so that only
-the length of that is left to be looked at.
+A plain request, as nearly all are, has its key as the first argument and is forwarded unchanged.
+Routing it needs no full parse: the name and key can be looked up with their length prefixes
+attached, and a hit in the table proves that the prefix was correct. Most unpipelined requests
+consist of a name, a key and at most one value. Their routes are cached by the bytes before the
+value, which leaves only the value's length to check.
 """
 
 from __future__ import annotations
@@ -23,16 +23,16 @@ from redislab.ring.proxy.strings import (
 )
 from redislab.ring.remembered import KEY_LENGTH_MAX, KEYS_MAX, Remembered
 
-# The number of the server for a plain request; the words of any other, which need a closer look.
+# The server index for a plain request, or the arguments of a request that needs a closer look.
 Aim = int | list[bytes]
 
-# What is larger goes the long way, as most of it are pipelines.
+# Larger chunks take the slow path, because most of them are pipelines.
 _CHUNK_MAX: Final = 4096
 _WORDS_MAX: Final = 16
 
 
 def _names(count: int) -> frozenset[bytes]:
-    """The plain commands that may have so many words, each behind its length."""
+    """Return the length-prefixed names of the plain commands that allow `count` arguments."""
     return frozenset(
         with_length(name)
         for name, command in SPELLED.items()
@@ -40,20 +40,20 @@ def _names(count: int) -> frozenset[bytes]:
     )
 
 
-# By the number of words that a request announces: into how many pieces it is cut, and its names.
+# By a request's declared argument count: the number of parts after splitting, and the valid names.
 _KINDS: Final = {b"%d" % count: (count + 1, _names(count)) for count in range(2, _WORDS_MAX + 1)}
 _NO_KIND: Final = (0, frozenset[bytes]())
 
 
 class PlainRoutes:
-    """Where plain requests go.
+    """A cache of the server indexes for plain requests.
 
-    None is the answer for any other request, while no server is live, and where chance decides
-    about each request: these go the long way.
+    Lookups return None for other requests, when no server is live, and with the random
+    distribution. Those requests take the slow path.
 
     Args:
-        placement: which server has a key.
-        key_max: bytes of the longest key.
+        placement: The mapping from keys to servers.
+        key_max: The maximum key length in bytes.
     """
 
     __slots__ = ("_heads", "_key_max", "_placement", "_remembered", "_requests")
@@ -62,19 +62,20 @@ class PlainRoutes:
         self._placement = placement
         self._key_max = key_max
         self._remembered = Remembered(self._find)
-        # Whole requests of a name and a key, and what is before the value of those that have one.
-        # A head is no request, nor the other way round: in one dictionary they could be confused.
+        # Whole name-and-key requests, and the heads (bytes before the value) of requests with a
+        # value. They are kept apart so that a head cannot be mistaken for a complete request, or
+        # vice versa.
         self._requests: dict[bytes, int] = {}
         self._heads: dict[bytes, int] = {}
 
     def clear(self) -> None:
-        """Forget everything: keys have other servers now."""
+        """Clear all cached routes, because the placement has changed."""
         self._remembered.clear()
         self._requests.clear()
         self._heads.clear()
 
     def of_chunk(self, data: bytes) -> int | None:
-        """The number of the server for what has come from a client, which may be anything."""
+        """Return the server index if a chunk of client input is one plain request, else None."""
         index = self._requests.get(data)
         if index is not None:
             return index
@@ -86,7 +87,7 @@ class PlainRoutes:
         return index if is_whole else None
 
     def _learn(self, data: bytes, head: bytes) -> int | None:
-        """The same for what is not remembered yet."""
+        """Route a chunk that is not in the cache, and cache the result if possible."""
         if len(data) > _CHUNK_MAX or data[-2:] != CRLF or data[:1] != b"*":
             return None
         index = self.of(data[1:-2])
@@ -98,7 +99,7 @@ class PlainRoutes:
         return index
 
     def of(self, piece: bytes) -> int | None:
-        """The same for one piece of `requests.cut`."""
+        """Return the server index for one piece from `split_requests`, or None if not plain."""
         parts = piece.split(NEXT_STRING)
         count, names = _KINDS.get(parts[0], _NO_KIND)
         if len(parts) != count or parts[1] not in names:
@@ -111,7 +112,7 @@ class PlainRoutes:
         return self._remembered[parts[2]]
 
     def aims(self, pieces: list[bytes]) -> list[Aim]:
-        """The aims of some pieces, up to the first that is no request."""
+        """Return the route of each piece, stopping at the first that is not a valid request."""
         aims: list[Aim] = []
         for piece in pieces:
             aim: Aim | None = self.of(piece)
@@ -133,7 +134,7 @@ class PlainRoutes:
 
 
 def _remember(known: dict[bytes, int], request: bytes, index: int) -> None:
-    """As `Remembered` does it, which cannot tell what is worth it."""
+    """Store a route with the limits of `KeyCache`, which cannot choose what to cache."""
     if len(request) <= KEY_LENGTH_MAX:
         if len(known) >= KEYS_MAX:
             known.clear()

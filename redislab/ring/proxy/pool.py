@@ -1,8 +1,8 @@
-"""A pool: an address that clients come to, servers behind it, and which of them has a key.
+"""A server pool: a listen address, the servers behind it, and the placement of keys on them.
 
-`Turn` is what is to be written at the end of a turn of the loop, for all pools of a proxy: many
-clients' requests become one write to a server, many replies one write to a client. Follows
-`src/nc_server.c` and `src/nc_proxy.c` of twemproxy 0.5.0.
+`WriteBatch` collects the writes of one event loop iteration for all pools of a proxy, so that many
+clients' requests become one write to a server and many replies become one write to a client.
+Follows `src/nc_server.c` and `src/nc_proxy.c` of twemproxy 0.5.0.
 """
 
 from __future__ import annotations
@@ -33,12 +33,12 @@ _NOBODY: Final = Failure.of(errno.ECONNREFUSED)
 
 
 class Turn:
-    """Who has something to be written at the end of this turn of the loop.
+    """The connections to flush at the end of the current event loop iteration.
 
     Attributes:
-        connections, sessions: who.
-        is_calm: the last turn has sent one request at most. Then the next one does not wait for
-            others that could be sent with it, which a lone client would notice.
+        connections, sessions: The server connections and client sessions with pending output.
+        is_low_traffic: Whether the last flush sent at most one request. If so, the next request is
+            sent immediately, because a lone client would notice the batching delay.
     """
 
     __slots__ = ("_is_wished", "_loop", "connections", "is_calm", "sessions")
@@ -51,7 +51,7 @@ class Turn:
         self.sessions: list[Session] = []
 
     def wish(self) -> None:
-        """See to it that the turn ends with `end`."""
+        """Schedule a flush for the end of this loop iteration, unless one is scheduled."""
         if not self._is_wished:
             self._is_wished = True
             self._loop.call_soon(self._end)
@@ -61,7 +61,7 @@ class Turn:
         connections, self.connections = self.connections, []
         sessions, self.sessions = self.sessions, []
         self.is_calm = sum(len(connection.unsent) for connection in connections) <= 1
-        # A bug of ours, or a lack of memory, must not keep the others waiting.
+        # A bug or a MemoryError in one flush must not block the others.
         for connection in connections:
             connection.try_flush()
         for session in sessions:
@@ -72,11 +72,11 @@ class Turn:
 
 
 class Crowd:
-    """The clients of all pools together, of whom there may be too many for the process.
+    """The process-wide count of, and limit on, the clients of all pools.
 
     Attributes:
-        count: how many there are.
-        limit: how many there may be; None for any number.
+        count: The number of connected clients.
+        limit: The maximum number of clients, or None for no limit.
     """
 
     __slots__ = ("count", "limit")
@@ -90,22 +90,22 @@ class Pool:
     """One pool of a proxy.
 
     Args:
-        config: what the file says of it.
-        environment: the surroundings of the proxy.
-        loop: its loop.
-        turn: what is written at the end of a turn.
-        log: its log.
-        key_max: bytes of the longest key.
-        crowd: the clients of all pools.
+        config: The pool's configuration.
+        environment: The proxy's clocks, random number generator and log.
+        loop: The proxy's event loop.
+        write_batch: The writes pending for the end of the loop iteration.
+        log: The proxy's log.
+        key_max: The maximum key length in bytes.
+        client_limit: The client limit shared by all pools.
 
     Attributes:
-        placement: which server has a key; `index_of` is its function.
-        routes: the same for whole requests.
-        shards: the servers, in its order.
-        only: the one connection to each, where `server_connections` is 1.
-        timeout: seconds that a reply may take; None for any time.
-        sessions: its clients.
-        client_eof, client_errors, ejects, forward_errors, fragments: what the stats show.
+        placement: The mapping from keys to servers; `index_of` is its lookup function.
+        routes: The cached mapping from whole requests to servers.
+        shards: The servers, in the order of `placement`.
+        sole_connections: Each server's only connection if `server_connections` is 1, else None.
+        timeout: The request timeout in seconds, or None for no timeout.
+        sessions: The connected clients.
+        client_eof, client_errors, ejects, forward_errors, fragments: Counters for the stats.
     """
 
     def __init__(
@@ -131,7 +131,7 @@ class Pool:
         self._listener: asyncio.AbstractServer | None = None
         self.config = config
         self.shards: list[Shard] = []
-        # Servers that it has no more, while somebody still waits for their replies.
+        # Servers that were removed from the pool but still owe replies.
         self._retired: list[Shard] = []
         self._use(config)
 
@@ -158,13 +158,14 @@ class Pool:
         self._retired = [shard for shard in (*self._retired, *old) if shard.is_awaited]
 
     def change(self, config: PoolConfig, listener: asyncio.AbstractServer | None) -> None:
-        """Go by another configuration from now on; clients stay, and what is under way goes on.
+        """Switch to a new configuration, keeping clients connected and requests in flight.
 
-        Who has logged in stays so with another password; where there is none any more, all may ask.
+        Authenticated clients stay authenticated if the password changes. If it is removed, all
+        clients become authenticated.
 
         Args:
-            config: the new one.
-            listener: where clients come to now; None where that has not changed.
+            config: The new configuration.
+            listener: The new listener, or None if the address is unchanged.
         """
         if listener is not None:
             self.listen_on(listener)
@@ -174,22 +175,22 @@ class Pool:
         self._use(config)
         self.begin()
 
-    # -- life ----------------------------------------------------------------------------------
+    # -- lifecycle -----------------------------------------------------------------------------
 
     def listen_on(self, listener: asyncio.AbstractServer) -> None:
-        """Take clients from there, and from nowhere else."""
+        """Accept clients from this listener, closing the previous one."""
         if self._listener is not None:
             self._listener.close()
         self._listener = listener
 
     def begin(self) -> None:
-        """Connect to the servers before anybody asks, if that is wished."""
+        """Connect to the servers ahead of any request if `preconnect` is set."""
         if self.config.preconnect:
             for shard in self.shards:
                 shard.connections[0].connect()
 
     def close(self) -> None:
-        """End everything at once."""
+        """Close the listener and all client and server connections immediately."""
         if self._listener is not None:
             self._listener.close()
         for session in list(self.sessions):
@@ -200,7 +201,7 @@ class Pool:
     # -- clients -------------------------------------------------------------------------------
 
     def came(self, session: Session, transport: asyncio.Transport) -> None:
-        """A client has connected; hang up if there are too many."""
+        """Register a new client, or disconnect it if a client limit has been reached."""
         crowd = self.crowd
         limits = [(len(self.sessions), self.config.client_connections or None)]
         limits.append((crowd.count, crowd.limit))
@@ -218,7 +219,7 @@ class Pool:
                 handle.setsockopt(socket.SOL_SOCKET, socket.SO_KEEPALIVE, 1)
 
     def left(self, session: Session, *, failed: bool) -> None:
-        """A client is gone."""
+        """Unregister a disconnected client and update the counters."""
         if self.sessions.pop(session, self) is None:
             self.crowd.count -= 1
             if failed:
@@ -227,25 +228,25 @@ class Pool:
                 self.client_eof += 1
 
     def nobody(self, batch: Batch, place: int) -> None:
-        """A request comes while no server is live."""
+        """Fail a request because no server is live."""
         batch.fail(place, _NOBODY)
 
     def goes(self, name: bytes, count: int) -> bool:
-        """Whether a request is waited for whose name and number of words have come."""
+        """Return whether to keep reading a request, given its name and argument count."""
         return self.config.explain_refusals or goes(name, count)
 
     def fits(self, name: bytes, place: int, length: int) -> bool:
-        """Whether a word of so many bytes is waited for, which may be a key that is too long."""
+        """Return whether to read an argument of this length, which may be an oversized key."""
         return length <= self.key_max or self.config.explain_refusals or not is_key(name, place)
 
     def refused(self, name: bytes) -> None:
-        """A client has sent a command that the proxy does not take."""
+        """Log that a client sent an unsupported command."""
         self.log.problem(f"parsed unsupported command '{shown(name)}'")
 
     # -- servers -------------------------------------------------------------------------------
 
     def ejected(self, shard: Shard) -> None:
-        """A server gets no keys for a while."""
+        """Remove an ejected server from the placement."""
         self.ejects += 1
         seconds = self.config.server_retry_timeout // 1000
         self.log.info(
@@ -255,7 +256,7 @@ class Pool:
         self._rebuild()
 
     def returned(self, shard: Shard) -> None:
-        """It gets its keys again."""
+        """Put a server back into the placement after its retry timeout."""
         self.log.info(f"update pool '{self.config.name}' to add server '{shard.server}'")
         self._rebuild()
 
@@ -265,7 +266,7 @@ class Pool:
 
 
 def _taken(shards: list[Shard], server: Server, index: int, config: PoolConfig) -> Shard | None:
-    """Take the shard out of a list whose connections can be those to a server, if there is one."""
+    """Remove and return a shard whose connections can be reused for `server`, if any."""
     for shard in shards:
         if shard.fits(server, config):
             shards.remove(shard)
@@ -277,7 +278,7 @@ def _taken(shards: list[Shard], server: Server, index: int, config: PoolConfig) 
 async def listen(
     loop: asyncio.AbstractEventLoop, config: PoolConfig, session: Callable[[], Session]
 ) -> asyncio.AbstractServer:
-    """Listen for the clients of a pool; raises OSError when the address cannot be had."""
+    """Listen for a pool's clients; raise OSError if the address cannot be bound."""
     at = config.listen
     if at.port:
         return await loop.create_server(session, at.host, at.port, backlog=config.backlog)

@@ -1,9 +1,8 @@
-"""Why a command is refused, in words: for pools that say so instead of closing the connection.
+"""Error replies that explain why a command is refused, for pools with `explain_refusals`.
 
-Each server of a pool knows nothing of the others, and their connections are shared by all clients.
-Nearly every refusal follows from one of the two. What remains are commands that would work, but
-that the original does not know: a command goes through it only where somebody has taught it to find
-the key.
+The servers of a pool know nothing of each other, and all clients share the connections to them.
+Nearly every refusal follows from one of these two facts. The rest are commands that would work but
+that twemproxy does not support, because it has no rule for finding their key.
 """
 
 from __future__ import annotations
@@ -58,13 +57,13 @@ _NO_KEY_FOUND: Final = "the proxy does not know where its key is"
 
 
 def why(words: list[bytes]) -> str:
-    """Why a request is refused, as the error reply says it.
+    """Return the error message that explains why a request is refused.
 
     Args:
-        words: the request; one that `commands.find` does not find.
+        words: A request for which `commands.find` returns None.
 
     Returns:
-        The reply without its sign, such as "ERR 'keys' does not go through this proxy: ...".
+        The error without its leading "-", such as "ERR 'keys' does not go through this proxy: ...".
     """
     name = words[0].lower()
     shown = name[:64].decode("utf-8", "replace").replace("\r", " ").replace("\n", " ")
@@ -87,5 +86,5 @@ def why(words: list[bytes]) -> str:
 
 
 def too_long(words: list[bytes], most: int) -> str:
-    """What is said of a key that is longer than a proxy takes."""
+    """Return the error message for a key that exceeds the proxy's length limit."""
     return f"ERR a key of '{words[0].lower().decode('latin-1')}' has more than {most} bytes"

@@ -1,10 +1,10 @@
-"""Replies of servers: cut apart, not understood, to be sent on as they came.
+"""Split a server's byte stream into replies, without decoding them, for forwarding.
 
-A reply is kept without its last line end, so that many are joined in one go. Small chunks of whole
-lines and bulk strings, which is what nearly all are, are cut at their line ends; arrays, long
-strings and pieces go through a scan that remembers where it was, so that none is looked at twice.
-Follows `redis_parse_rsp` in `src/proto/nc_redis.c` of twemproxy 0.5.0; unlike there, arrays may be
-nested in any way.
+A reply is stored without its final CRLF, so that many can be joined in one operation. Small chunks
+of complete lines and bulk strings, by far the most common case, are split at their line ends.
+Arrays, long strings and partial replies go through an incremental scan that never rereads a value.
+Follows `redis_parse_rsp` in `src/proto/nc_redis.c` of twemproxy 0.5.0, except that arrays may be
+nested arbitrarily.
 """
 
 from __future__ import annotations
@@ -15,23 +15,23 @@ from redislab.ring.proxy.strings import BEGINNINGS, CRLF, NEXT_STRING
 from redislab.wire.requests import parse_length
 
 BULK_MAX: Final = 512 * 1024 * 1024
-# A server that sends more than this for one reply is taken for a broken one.
+# A server that sends a larger reply is considered broken.
 REPLY_MAX: Final = 1024 * 1024 * 1024
 _LINE_MAX: Final = 64 * 1024
 _SMALL: Final = 16 * 1024  # bytes
 _NULL: Final = b"$-1"
 _OK: Final = b"+OK"
-_BEGINNINGS: Final = BEGINNINGS | {2: b"-1"}  # of a null
+_BEGINNINGS: Final = BEGINNINGS | {2: b"-1"}  # "-1" is a null bulk string
 _BULK, _ARRAY, _NUMBER = ord("$"), ord("*"), ord(":")
 _LINES: Final = b"+-:"
 _DIGITS: Final = b"-0123456789"
 
 
 class GarbageError(Exception):
-    """No reply, nor the beginning of one: the connection is of no use any more.
+    """The server sent bytes that are not a valid reply, so the connection is unusable.
 
     Attributes:
-        before: the replies of the same chunk that came before.
+        before: The complete replies that preceded the error in the same chunk.
     """
 
     def __init__(self, message: str) -> None:
@@ -40,20 +40,20 @@ class GarbageError(Exception):
 
 
 class ReplyReader:
-    """Takes what one server sends apart."""
+    """An incremental splitter for the replies on one server connection."""
 
     __slots__ = ("_buffer", "_left", "_position")
 
     def __init__(self) -> None:
         self._buffer = bytearray()
-        self._position = 0  # where the scan goes on
-        self._left = 1  # values that the reply under way still lacks
+        self._position = 0  # where the scan resumes
+        self._left = 1  # values still missing from the current reply
 
     def feed(self, data: bytes) -> list[bytes]:
-        """Add a chunk; the replies that are now complete, each without its last line end.
+        """Add a chunk and return the completed replies, each without its final CRLF.
 
         Raises:
-            GarbageError: at the first byte that belongs to no reply.
+            InvalidReplyError: At the first byte that cannot be part of a reply.
         """
         if not self._buffer and len(data) <= _SMALL:
             replies = _values(data) or _cut(data)
@@ -83,7 +83,7 @@ class ReplyReader:
         return replies
 
     def _step(self) -> bool:
-        """Go past one value, or the head of an array; False while it is not all there."""
+        """Advance past one value or array header; return False if it is incomplete."""
         buffer, begin = self._buffer, self._position
         end = buffer.find(b"\r", begin, begin + _LINE_MAX)
         if end < 0 or end + 1 == len(buffer):
@@ -117,19 +117,19 @@ class ReplyReader:
 
 
 def _may_begin(data: bytearray) -> bool:
-    """Whether a line that begins with these bytes may be the first of a reply."""
+    """Return whether these bytes could be the start of a reply's first line."""
     if not data:
         return True
     return data[0] in b"+-" or (data[0] in b":$*" and _is_number(data[1:]))
 
 
 def _is_number(digits: bytes | bytearray) -> bool:
-    """Whether there is nothing in them that no number has, as far as the original looks."""
+    """Return whether there are only digits and minus signs, which is all twemproxy checks."""
     return not digits.strip(_DIGITS)
 
 
 def _values(data: bytes) -> list[bytes] | None:
-    """The replies of a chunk of nothing but short values and nulls, as GET has; else None."""
+    """Split a chunk of only short bulk strings and nulls, as from GET; otherwise return None."""
     if data[:1] != b"$" or data[-2:] != CRLF:
         return None
     replies = []
@@ -141,11 +141,11 @@ def _values(data: bytes) -> list[bytes] | None:
 
 
 def _cut(data: bytes) -> list[bytes] | None:
-    """The replies of a chunk, where all are whole and none is an array; else None."""
+    """Split a chunk of complete, non-array replies; otherwise return None."""
     parts = data.split(CRLF)
     if parts.pop() or data.count(b"\r") != len(parts):
         return None
-    if parts.count(_OK) == len(parts):  # as SET has
+    if parts.count(_OK) == len(parts):  # typical for SET
         return parts
     replies = []
     rest = iter(parts)

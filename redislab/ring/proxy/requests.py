@@ -1,13 +1,13 @@
-"""Requests of clients: words to decide by, and beside them the bytes as they came, to be sent on.
+"""Parse client requests into arguments for routing, keeping the raw bytes for forwarding.
 
-Only the form that client libraries use is taken, arrays of bulk strings; a line of words is not, as
-in the original. Lengths have to be in their shortest form, and no request without words is taken:
-what is sent on shares its connection with requests of others, and a server that finds it malformed
-would close it for all. (The original sends a length such as 03 on, and that is what happens.)
+As in twemproxy, only arrays of bulk strings are accepted, not inline commands. Lengths must be in
+canonical form, and empty requests are rejected. A forwarded request shares its connection with
+other clients' requests, so a server that found it malformed would close the connection for all of
+them. (twemproxy forwards a length such as 03, with exactly that result.)
 
-A chunk of whole requests is cut apart at the signs behind its line ends: into requests, and each
-of these into its strings. A word may have such a place in it, too. But then a piece is shorter than
-it says, and `RequestReader` takes over, which goes from length to length.
+A chunk of complete requests is split at the type markers that follow a CRLF: first into requests,
+then into strings. An argument can contain such a sequence too. In that case a piece is shorter than
+its declared length, and `RequestReader`, which follows the lengths, takes over.
 """
 
 from __future__ import annotations
@@ -18,22 +18,22 @@ from typing import Final
 from redislab.ring.proxy.strings import CRLF, NEXT_STRING, without_length
 from redislab.wire.requests import parse_length
 
-BULK_MAX: Final = 512 * 1024 * 1024  # bytes, as a server's proto-max-bulk-len
-WORDS_MAX: Final = 1024 * 1024  # of one request, as in Redis before 7.0
-REQUEST_MAX: Final = 1024 * 1024 * 1024  # bytes, as a server's client-query-buffer-limit
-_LINE_MAX: Final = 32  # bytes of a length with its sign
+BULK_MAX: Final = 512 * 1024 * 1024  # bytes, like a server's proto-max-bulk-len
+WORDS_MAX: Final = 1024 * 1024  # arguments per request, as in Redis before 7.0
+REQUEST_MAX: Final = 1024 * 1024 * 1024  # bytes, like a server's client-query-buffer-limit
+_LINE_MAX: Final = 32  # bytes in a length line, including its type marker
 _NEXT_REQUEST: Final = b"\r\n*"
 
-# Words, and the bytes that said them.
+# A request's arguments and its raw bytes.
 Request = tuple[list[bytes], bytes]
 
 
 class BrokenError(Exception):
-    """No request that a proxy takes: the connection is to be closed.
+    """The client sent a malformed or unsupported request, so its connection must be closed.
 
     Attributes:
-        before: the requests of the same chunk that came before.
-        refused: the name of a command that does not go through a proxy; b"" where it was garbage.
+        before: The complete requests that preceded the error in the same chunk.
+        refused: The name of the unsupported command, or b"" if the input was malformed.
     """
 
     def __init__(self, before: list[Request], refused: bytes) -> None:
@@ -43,15 +43,15 @@ class BrokenError(Exception):
 
 
 def _any(*_request: object) -> bool:
-    """Whether something is taken, where everything is."""
+    """Accept every command or argument; the default check of `RequestReader`."""
     return True
 
 
 def cut(data: bytes) -> list[bytes]:
-    """A chunk of whole requests, each without its first sign and its last line end.
+    """Split a chunk into pieces, one per request, without the leading "*" and final CRLF.
 
-    Where a word looks like the beginning of a request it is cut as well, and what is no request at
-    all may be among the pieces: `words_of` tells. A chunk that ends within a line has none.
+    An argument that looks like the start of a request is split too, so a piece may not be a valid
+    request; `parse_piece` checks that. A chunk that ends in the middle of a line yields no pieces.
     """
     if data[:1] != b"*" or data[-2:] != CRLF:
         return []
@@ -59,12 +59,12 @@ def cut(data: bytes) -> list[bytes]:
 
 
 def glued(pieces: list[bytes]) -> bytes:
-    """Such pieces as one chunk again."""
+    """Join pieces from `split_requests` back into one chunk."""
     return b"*%b\r\n" % _NEXT_REQUEST.join(pieces)
 
 
 def words_of(piece: bytes) -> list[bytes] | None:
-    """The words of a piece; None if it is not exactly one request."""
+    """Return the arguments of a piece, or None if it is not exactly one request."""
     count, *strings = piece.split(NEXT_STRING)
     words = []
     for string in strings:
@@ -76,14 +76,15 @@ def words_of(piece: bytes) -> list[bytes] | None:
 
 
 class RequestReader:
-    """Takes what one client sends apart.
+    """An incremental parser for one client's requests.
 
     Args:
-        goes: whether a command goes through with so many words; others are not waited for.
-        fits: whether a word of a command may have so many bytes, by its place; likewise.
+        accepts_command: Checks a command name and argument count. A rejected request fails without
+            waiting for the rest of it.
+        accepts_argument: Checks a command name, argument position and length, with the same effect.
 
     Attributes:
-        unfinished: there is a request that is not all there.
+        unfinished: Whether a partial request is buffered.
     """
 
     __slots__ = (
@@ -105,8 +106,8 @@ class RequestReader:
         self._goes = goes
         self._fits = fits
         self.unfinished = False
-        # Of the request under way: its bytes so far, where it is looked at next, how many words
-        # are missing (0: it has not begun), and where each of those that came begins and ends.
+        # State of the current request: its bytes so far, the parse position, the number of missing
+        # arguments (0 before it starts), and the start and end of each argument read.
         self._buffer = bytearray()
         self._position = 0
         self._missing = 0
@@ -114,10 +115,10 @@ class RequestReader:
         self._ends: list[tuple[int, int]] = []
 
     def feed(self, data: bytes) -> list[Request]:
-        """Add a chunk; the requests that are now complete.
+        """Add a chunk and return the completed requests.
 
         Raises:
-            BrokenError: at the first byte that belongs to no request.
+            InvalidRequestError: At the first byte that cannot be part of a request.
         """
         self._buffer += data
         requests: list[Request] = []
@@ -130,7 +131,7 @@ class RequestReader:
         return requests
 
     def _next(self) -> Request | None:
-        """One request; None while it is not all there."""
+        """Parse the next request; return None if it is incomplete."""
         buffer = self._buffer
         if not self._missing:
             count = self._read_length(0x2A)  # *
@@ -170,7 +171,7 @@ class RequestReader:
         return words, raw
 
     def _read_length(self, sign: int) -> int | None:
-        """A line with a sign and a length; None while it is not all there."""
+        """Parse a line with a type marker and a length; return None if it is incomplete."""
         buffer, begin = self._buffer, self._position
         if begin < len(buffer) and buffer[begin] != sign:
             raise _MalformedError
@@ -192,7 +193,7 @@ class RequestReader:
 
 
 class _MalformedError(Exception):
-    """A byte that belongs to no request, or a command that is refused."""
+    """An invalid byte in a request, or a refused command."""
 
     def __init__(self, refused: bytes = b"") -> None:
         super().__init__(refused)

@@ -1,9 +1,9 @@
-"""The connections to the servers of a pool: few, shared by all clients, pipelined.
+"""The proxy's server connections, which are few, pipelined and shared by all clients.
 
-A connection is made when the first request needs it, or at the start with `preconnect`. Requests
-are written in the order in which they came, all of a turn of the loop at once, and replies come in
-the same order; so a queue says whose each reply is. When a connection ends, whoever waits on it is
-told why, and the next request makes a new one. `patience.py` knows when a reply has taken too long.
+A connection is opened for the first request that needs it, or at startup with `preconnect`.
+Requests are written in arrival order, once per loop iteration, and replies come back in the same
+order, so a queue matches each reply to its request. When a connection closes, its pending requests
+fail with the cause, and the next request opens a new one. `timeouts.py` detects overdue replies.
 Follows `src/nc_server.c` and `src/nc_response.c` of twemproxy 0.5.0.
 """
 
@@ -29,26 +29,26 @@ if TYPE_CHECKING:
     from redislab.ring.proxy.settings import PoolConfig
     from redislab.ring.servers import Server
 
-# Errors after which a server is better left alone for a while, and the reply is not passed on.
+# Error replies that count as a server failure and are not passed on to the client.
 _FAILURES: Final = frozenset({b"-OOM", b"-BUSY", b"-LOADING"})
-# A server that takes no more is not written to any more from here on.
+# Writing to a server pauses once its transport buffers this many bytes.
 _UNSENT_BYTES: Final = 1024 * 1024
-# What is kept for it then: clients have bounds of their own, but what those have asked who are gone
-# is still to be sent. So much stands for a request besides its bytes.
+# The limit on requests queued while writing is paused. Clients have their own limits, but requests
+# from disconnected clients must still be sent. Each request also counts a fixed overhead.
 HELD_BYTES: Final = 256 * 1024 * 1024
 _HELD_REQUEST: Final = 256
-UNKNOWN: Final = 0  # the number of an error that has none: a server has just hung up
+UNKNOWN: Final = 0  # used in place of an errno when the server simply closed the connection
 
 
 class Shard:
     """One server of a pool, and the connections to it.
 
     Attributes:
-        index: its number among the pool's servers.
-        config: of the pool, as long as it has this server.
-        only: the one connection, where `server_connections` is 1, as it nearly always is.
+        index: The server's index in the pool.
+        config: The latest pool configuration that included this server.
+        sole_connection: The only connection if `server_connections` is 1, as is usual, else None.
         requests, request_bytes, responses, response_bytes, eof, errors, timeouts, ejected_at,
-            connected: what the stats show; `ejected_at` in microseconds since the epoch.
+            connected: Values for the stats; `ejected_at` is in microseconds since the epoch.
     """
 
     def __init__(self, pool: Pool, server: Server, index: int) -> None:
@@ -66,7 +66,7 @@ class Shard:
         self.connected = 0
 
     def fits(self, server: Server, config: PoolConfig) -> bool:
-        """Whether its connections are what a pool of another configuration wants."""
+        """Return whether these connections can be reused for a server in a new configuration."""
         mine = self.config
         return (
             (self.server.host, self.server.port) == (server.host, server.port)
@@ -76,7 +76,7 @@ class Shard:
         )
 
     def adopt(self, server: Server, index: int, config: PoolConfig) -> None:
-        """Be this server of its pool from now on; whoever was ejected is not any more."""
+        """Take on a server of the new configuration, which also ends any ejection."""
         self.server = server
         self.index = index
         self.config = config
@@ -84,7 +84,7 @@ class Shard:
         self._forget_return()
 
     def retire(self) -> None:
-        """The pool has it no more: hang up, once nobody waits."""
+        """Leave the pool: close each connection once its pending requests are answered."""
         self.health = Health(0)
         self._forget_return()
         for connection in self.connections:
@@ -96,27 +96,27 @@ class Shard:
             self._return = None
 
     def next_connection(self) -> Connection:
-        """Each in turn."""
+        """Return the next connection in round-robin order."""
         self._last = (self._last + 1) % len(self.connections)
         return self.connections[self._last]
 
     @property
     def is_live(self) -> bool:
-        """It is not ejected."""
+        """Whether the server is not ejected."""
         return self._return is None
 
     @property
     def is_awaited(self) -> bool:
-        """Somebody waits for a reply of it."""
+        """Whether any request is awaiting a reply from this server."""
         return any(connection.waiting for connection in self.connections)
 
     def failed(self) -> None:
-        """A connection has ended: that may eject it."""
+        """Count a closed connection as a failure, which may eject the server."""
         if self.health.limit:
             self._act(Event.FAILURE)
 
     def replied(self) -> None:
-        """It has answered after a failure."""
+        """Reset the failure count because the server replied."""
         self._act(Event.REPLY)
 
     def _act(self, event: Event) -> None:
@@ -136,27 +136,27 @@ class Shard:
         self._act(Event.TIME_UP)
 
     def close(self) -> None:
-        """Hang up; whoever waits hears nothing more."""
+        """Close all connections without failing their pending requests."""
         self._forget_return()
         for connection in self.connections:
             connection.close()
 
 
 def _health(config: PoolConfig) -> Health:
-    """Of a server that is new; a limit of 0 ejects at the first failure, as one of 1."""
+    """Return a new server's health. A limit of 0 ejects at the first failure, like 1."""
     return Health(max(config.server_failure_limit, 1) if config.auto_eject_hosts else 0)
 
 
 class Connection:
-    """One connection to a server; made anew as often as it is needed.
+    """A connection to a server that reconnects on demand.
 
     Attributes:
-        waiting: for each reply that is to come the batch and the place in it; or the session, where
-            its request has gone the short way.
-        sent: how many of those were written.
-        unsent: requests to be written at the end of the turn, or once there is a connection.
-        touched: it has such requests and is known to the turn.
-        sent_bytes: how much was written that was not yet answered; 0 when all was.
+        waiting: For each expected reply, the batch and the position in it, or the session if the
+            request took the fast path.
+        sent: The number of those requests that have been written.
+        unsent: Requests to write at the end of the loop iteration, or once connected.
+        flush_scheduled: Whether the connection is registered in the write batch.
+        sent_bytes: The bytes written since the last time that all requests were answered.
     """
 
     def __init__(self, shard: Shard) -> None:
@@ -165,7 +165,7 @@ class Connection:
         self.waiting: deque[tuple[Batch | Session, int]] = deque()
         self.unsent: list[bytes] = []
         self.touched = False
-        # What there is, or what is being made by the attempt.
+        # The protocol of the open connection, or of the connection attempt in progress.
         self._wire: Wire | None = None
         self._attempt: asyncio.Task[None] | None = None
         self._is_full = False
@@ -175,25 +175,25 @@ class Connection:
         self._is_retired = False
         self.sent_bytes = 0
         self.sent = 0
-        # While the server takes nothing: how much is kept for it, of how many pieces of `unsent`.
+        # While writing is blocked: the bytes queued, and how many items of `unsent` they cover.
         self._held_bytes = self._held = 0
 
     @property
     def is_open(self) -> bool:
-        """Whether there is a connection."""
+        """Whether the connection is established."""
         return self._wire is not None and self._wire.transport is not None
 
     # -- requests ----------------------------------------------------------------------------
 
     def send(self, request: bytes, batch: Batch, place: int) -> None:
-        """Send a request at the end of the turn."""
+        """Queue a request to be sent at the end of the loop iteration."""
         self.waiting.append((batch, place))
         self.unsent.append(request)
         if not self.touched:
             self.touch()
 
     def touch(self) -> None:
-        """There is something to be sent: at the end of the turn, or at once if little goes on."""
+        """Flush at the end of the loop iteration, or immediately if traffic is low."""
         turn = self.pool.turn
         if turn.is_calm and len(self.waiting) == 1:
             self.try_flush()
@@ -203,7 +203,7 @@ class Connection:
         turn.wish()
 
     def try_flush(self) -> None:
-        """`flush`, where a failure ends this connection and nothing else."""
+        """Call `flush`; an exception closes only this connection."""
         try:
             self.flush()
         except Exception:
@@ -211,11 +211,11 @@ class Connection:
             self.ended(UNKNOWN)
 
     def flush(self) -> None:
-        """Write what is to be sent, or begin to connect."""
+        """Write the queued requests, or start connecting."""
         self.touched = False
         if self.pool.timeout is not None and self.waiting:
             self._patience.ask(len(self.waiting), self.pool.timeout)
-        # It may have ended in the same turn, with all that was to be sent.
+        # The connection may have closed earlier in this iteration, dropping the queued requests.
         if not self.unsent:
             return
         wire = self._wire
@@ -234,7 +234,7 @@ class Connection:
             wire.transport.write(payload)
 
     def _hold(self) -> None:
-        """Nothing can be sent for now: keep it, within bounds."""
+        """Keep the requests queued while writing is blocked; fail if they exceed the limit."""
         self._held_bytes += sum(len(piece) + _HELD_REQUEST for piece in self.unsent[self._held :])
         self._held = len(self.unsent)
         if self._held_bytes > HELD_BYTES:
@@ -242,15 +242,15 @@ class Connection:
             self._end(errno.ENOBUFS)
 
     def fill(self, *, is_full: bool) -> None:
-        """The server takes no more for now, or takes more again."""
+        """Pause or resume writing, following the transport's flow control."""
         self._is_full = is_full
         if not is_full and self.unsent and not self.touched:
             self.touch()
 
-    # -- making a connection -------------------------------------------------------------------
+    # -- connecting ----------------------------------------------------------------------------
 
     def connect(self) -> None:
-        """Begin to connect, unless that goes on."""
+        """Start connecting, unless already connected or connecting."""
         if self._wire is None:
             self._wire = Wire(self)
             self._attempt = self.pool.loop.create_task(self._connect(self._wire))
@@ -262,7 +262,7 @@ class Connection:
                 await loop.create_connection(lambda: wire, server.host, server.port)
             else:
                 await connect_unix(loop, lambda: wire, server.host)
-        except (OSError, UnicodeError) as failure:  # UnicodeError: a host that can be none
+        except (OSError, UnicodeError) as failure:  # UnicodeError: an invalid host name
             self._attempt = None
             self.pool.log.notice(f"connect to server '{server}' failed: {reason(failure)}")
             self._end(_number(failure))
@@ -270,7 +270,7 @@ class Connection:
             self._attempt = None
 
     def opened(self) -> None:
-        """Connected: log in, choose the database, send what was waiting."""
+        """Send AUTH and SELECT if they are configured, then the queued requests."""
         self.shard.connected += 1
         config = self.shard.config
         greetings = []
@@ -281,16 +281,16 @@ class Connection:
         for words in reversed(greetings):
             request = encoded(words)
             self.unsent.insert(0, request)
-            self.shard.request_bytes -= len(request)  # it is no client's
+            self.shard.request_bytes -= len(request)  # not a client request
             self.waiting.appendleft((_Greeting(self, words[0]), 0))
-            self._patience.answered -= 1  # whoever waits does not wait longer for it
+            self._patience.answered -= 1  # the handshake must not extend the timeout
         self.sent = len(greetings)  # so that they are not counted as requests
         self.flush()
 
     # -- replies -----------------------------------------------------------------------------
 
     def received(self, reader: ReplyReader, data: bytes) -> None:
-        """Replies, or pieces of them."""
+        """Parse bytes from the server and deliver the completed replies."""
         is_lost = False
         try:
             replies = reader.feed(data)
@@ -300,7 +300,7 @@ class Connection:
         shard, waiting = self.shard, self.waiting
         awaited = len(waiting)
         if len(replies) > awaited:
-            # One that nobody asked for: whose those after it are cannot be known any more.
+            # After an unsolicited reply, later replies cannot be matched to their requests.
             is_lost = True
             del replies[awaited:]
         take = waiting.popleft
@@ -313,7 +313,7 @@ class Connection:
         if len(waiting) < awaited:
             self.sent -= awaited - len(waiting)
             self._patience.answered += awaited - len(waiting)
-            del replies[awaited - len(waiting) :]  # what is not passed on
+            del replies[awaited - len(waiting) :]  # drop the replies that were not delivered
             shard.responses += len(replies)
             shard.response_bytes += sum(map(len, replies)) + 2 * len(replies)
             if shard.health.failures:
@@ -325,16 +325,16 @@ class Connection:
             if self._is_retired:
                 self.close()
 
-    # -- the end -----------------------------------------------------------------------------
+    # -- closing -----------------------------------------------------------------------------
 
     def ended(self, number: int) -> None:
-        """The server has hung up, with the number of an error or UNKNOWN."""
+        """Handle a close by the server, with an errno value or NO_ERRNO."""
         if number == UNKNOWN:
             self.shard.eof += 1
         self._end(number)
 
     def _end(self, number: int) -> None:
-        """The connection is of no use: tell everybody who waits on it."""
+        """Close the connection and fail all of its pending requests."""
         shard = self.shard
         if number == errno.ETIMEDOUT:
             shard.timeouts += 1
@@ -348,7 +348,7 @@ class Connection:
         shard.failed()
 
     def _hang_up(self) -> None:
-        # Requests that could not even be written are counted as well.
+        # Requests that were never written count too.
         self.shard.requests += len(self.waiting) - self.sent
         self.shard.request_bytes += sum(map(len, self.unsent))
         self.sent_bytes = self.sent = self._held_bytes = self._held = 0
@@ -365,25 +365,26 @@ class Connection:
         self._patience.forget()
 
     def retire(self) -> None:
-        """Hang up as soon as nobody waits."""
+        """Close the connection as soon as no requests are pending."""
         self._is_retired = True
         if not self.waiting:
             self.close()
 
     def close(self) -> None:
-        """Hang up, with no word to anybody."""
+        """Close the connection and drop its pending requests without a reply."""
         self._hang_up()
         self.waiting.clear()
 
 
 class Wire(asyncio.Protocol):
-    """What a connection consists of while there is one, and while it is being made.
+    """The asyncio protocol for one TCP connection, or connection attempt, to a server.
 
-    It is told apart from the next one, so that what is still to be said of an old one harms none.
+    Each attempt has its own instance, so late callbacks from an old one cannot affect its
+    successor.
 
     Attributes:
-        connection: which it is; None once that has hung up.
-        transport: None until it is made.
+        connection: The owning `Connection`, or None once that has disconnected.
+        transport: The transport, or None until connected.
     """
 
     def __init__(self, connection: Connection) -> None:
@@ -392,44 +393,44 @@ class Wire(asyncio.Protocol):
         self._reader = ReplyReader()
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Connected."""
+        """Store the transport and start sending."""
         self.transport = cast("asyncio.Transport", transport)
         self.transport.set_write_buffer_limits(high=_UNSENT_BYTES)
         if self.connection is None:
-            self.transport.abort()  # it was hung up on meanwhile
+            self.transport.abort()  # closed while connecting
         else:
             self.connection.opened()
 
     def data_received(self, data: bytes) -> None:
-        """Bytes of replies."""
+        """Pass reply bytes to the connection."""
         if self.connection is not None:
             self.connection.received(self._reader, data)
 
     def eof_received(self) -> bool:
-        """The server hangs up, perhaps in the middle of a reply."""
+        """Handle a close by the server, possibly in the middle of a reply."""
         if self.connection is not None:
             self.connection.ended(UNKNOWN)
         return False
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """The connection is gone without a word."""
+        """Handle a connection that was lost without an EOF."""
         if self.connection is not None:
             number = _number(exc) if isinstance(exc, OSError) else errno.ECONNRESET
             self.connection.ended(number)
 
     def pause_writing(self) -> None:
-        """The server takes no more for now."""
+        """Stop writing because the server is not reading fast enough."""
         if self.connection is not None:
             self.connection.fill(is_full=True)
 
     def resume_writing(self) -> None:
-        """It takes more."""
+        """Resume writing because the buffer has drained."""
         if self.connection is not None:
             self.connection.fill(is_full=False)
 
 
 class _Greeting(Batch):
-    """AUTH or SELECT on a new connection, whose reply nobody is waiting for."""
+    """An AUTH or SELECT sent on a new connection, whose reply goes to no client."""
 
     __slots__ = ("connection", "name")
 
@@ -439,10 +440,10 @@ class _Greeting(Batch):
         self.name = name
 
     def fail(self, place: int, failure: Failure) -> None:
-        """The connection has ended, which is told to those who wait."""
+        """Do nothing: the client requests on the connection report the failure."""
 
     def touch(self) -> None:
-        """The server has answered, which is no client's response: note it if it will not."""
+        """Exclude the reply from the stats, and log it if it is an error."""
         reply = self.replies[0] or b""
         shard = self.connection.shard
         shard.responses -= 1
@@ -455,6 +456,6 @@ class _Greeting(Batch):
 
 
 def _number(failure: OSError | UnicodeError) -> int:
-    """The number of an error; a name that is not found has one of its own kind."""
+    """Return an exception's errno, or EHOSTDOWN if it has none, as for a failed name lookup."""
     number = (failure.errno or 0) if isinstance(failure, OSError) else 0
     return number if number > 0 else errno.EHOSTDOWN

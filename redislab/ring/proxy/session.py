@@ -1,12 +1,12 @@
-"""One client of a pool: requests in, to the servers of their keys, replies out in the same order.
+"""A client session: route requests to their keys' servers and return the replies in order.
 
-This file is the hot path. One plain request with nothing before it, as most clients ask, goes the
-short way: from its bytes to its server, and its reply straight back. Else a chunk of requests is
-taken apart as a whole, and each server is sent those that are its own in one piece, as they came;
-the end of the turn writes all of that, and the replies that have come meanwhile, each in one write.
-Memory stays bounded: no more is read from a client that has much under way or does not read its
-replies, and one that lets too much lie is hung up on. Follows `src/nc_client.c`, `src/nc_request.c`
-and `src/nc_response.c` of twemproxy 0.5.0.
+This file is the hot path. A single plain request with nothing ahead of it, the most common case,
+takes the fast path: its bytes go straight to the server and the reply straight back. Otherwise a
+chunk of requests is split as a whole, and each server is sent its own requests unchanged and in one
+piece. At the end of the loop iteration, each connection's pending requests or replies go out in a
+single write. Memory is bounded: reading pauses for a client that has too much in flight or does not
+read its replies, and a client with too much unread output is disconnected. Follows
+`src/nc_client.c`, `src/nc_request.c` and `src/nc_response.c` of twemproxy 0.5.0.
 """
 
 from __future__ import annotations
@@ -30,18 +30,18 @@ if TYPE_CHECKING:
     from redislab.ring.proxy.plain import Aim
     from redislab.ring.proxy.pool import Pool
 
-# A client has so many requests under way, and a chunk more: few at first, when nobody knows how
-# large their replies are, and some more with each turn in which it does not lag; few again once it
-# reads slowly, for then replies pile up.
+# The window limits a client's requests in flight (plus one chunk). It starts small because reply
+# sizes are unknown, and grows with each flush while the client keeps up. It shrinks when the client
+# reads slowly, because replies then pile up.
 WINDOW: Final = 512
 FIRST_WINDOW: Final = 64
 WINDOW_STEP: Final = 8
 SLOW_WINDOW: Final = 16
-# So much of a chunk is looked at for each request of the window; then the others have their turn.
+# The bytes of input processed per request of the window before yielding to other clients.
 REQUEST_BYTES: Final = 32
-# Nor does it have more under way than this, in bytes.
+# The limit on a client's requests in flight, in bytes.
 UNDER_WAY_BYTES: Final = 1024 * 1024
-# One whose socket takes no more is not read from, from here on; and from there on hung up on.
+# Unsent output above the first limit pauses reading; above the second, the client is disconnected.
 SLOW_READER_BYTES: Final = 64 * 1024
 UNREAD_BYTES: Final = 256 * 1024 * 1024
 _PONG: Final = b"+PONG"
@@ -52,35 +52,35 @@ _NOT_AUTHENTICATED: Final = b"-NOAUTH Authentication required"
 
 
 class Stage(IntEnum):
-    """How far the life of a client's connection has come; there is no way back."""
+    """The lifecycle state of a client connection, which only moves forward."""
 
-    ASKING = 0  # what it sends is taken and answered
-    ENDED = 1  # it will send no more: what has come is answered, and then the connection ends
-    QUIT = 2  # likewise, but what has come behind its QUIT is not looked at
-    GONE = 3  # closed, by either side: nothing is heard or said any more
+    ASKING = 0  # requests are read and answered
+    ENDED = 1  # half-closed: answer the requests received so far, then close
+    QUIT = 2  # like EOF, but ignore any input after the QUIT
+    GONE = 3  # closed by either side: no more reading or writing
 
 
 class Way(IntEnum):
-    """Which way the next request of a client may go."""
+    """The state that decides whether a client's next request can take the fast path."""
 
-    FREE = 0  # nothing is under way: one plain request may go the short way
-    ALONE = 1  # one has, and there is nothing else
-    QUEUED = 2  # the long way: what is under way is in `batches`, and there may be half a request
+    FREE = 0  # nothing in flight: one plain request may take the fast path
+    ALONE = 1  # one fast-path request is in flight, and nothing else
+    QUEUED = 2  # slow path: requests in flight are in `batches`, and one may be partly read
 
 
-# Names of their own, for a look into the enumeration takes longer than what is done with it.
+# Module-level aliases, because an enum attribute lookup costs more than the comparison.
 ASKING, ENDED, QUIT, GONE = Stage
 FREE, ALONE, QUEUED = Way
 
 
 class Session(asyncio.Protocol):
-    """A client's connection.
+    """A client's connection to a pool.
 
     Attributes:
-        pool: whose client it is.
-        touched: replies have come, and the turn knows.
-        batches: what it has asked and was not yet answered, oldest first.
-        authenticated: it may ask; always so where there is no `redis_auth`.
+        pool: The pool that the client is connected to.
+        flush_scheduled: Whether the session is registered in the write batch.
+        batches: The requests whose replies have not been written yet, oldest first.
+        authenticated: Whether the client may send commands. Always true without `redis_auth`.
     """
 
     def __init__(self, pool: Pool) -> None:
@@ -90,69 +90,69 @@ class Session(asyncio.Protocol):
         self.authenticated = not pool.config.redis_auth
         self._reader = RequestReader(pool.goes, pool.fits)
         self._under_way = 0  # bytes of the requests in `batches`
-        self._asked = 0  # how many they are
+        self._asked = 0  # number of requests in `batches`
         self._window = FIRST_WINDOW
-        self._rest = b""  # what came and was not looked at
+        self._rest = b""  # input received but not yet processed
         self._is_paused = self._is_slow = False
         self._stage = ASKING
-        self._is_faulty = False  # it is hung up on for what it did
+        self._is_faulty = False  # disconnected because of a client error
         self._way = FREE if self.authenticated else QUEUED
-        # Stands for the request that has gone the short way, once others have come behind it.
+        # The batch that represents the fast-path request once other requests queue behind it.
         self._first: Batch | None = None
-        # With several connections to a server: the one that the requests under way went to.
+        # With several connections per server: the one that the requests in flight were sent on.
         self._used: dict[int, Connection] = {}
 
     # -- the connection ------------------------------------------------------------------------
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """A client has come; there may be too many."""
+        """Register the client with the pool, which may reject it if there are too many."""
         self._transport = cast("asyncio.Transport", transport)
         self._transport.set_write_buffer_limits(high=SLOW_READER_BYTES)
         self.pool.came(self, self._transport)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        """It is gone, by either side's doing; what it asked is answered to nobody."""
+        """Unregister the client; replies to its pending requests are discarded."""
         self._forget()
         self._rest = b""
         self.pool.left(self, failed=self._is_faulty or exc is not None)
 
     def _forget(self) -> None:
-        """Nobody waits any more for what is under way."""
+        """Mark the session as closed and drop its pending requests."""
         self._stage = GONE
         self._way = QUEUED
         self._first = None
         self.batches.clear()
 
     def eof_received(self) -> bool:
-        """It will ask no more, and still wants to hear what it has asked."""
+        """Handle a half-close: keep the connection open until the pending replies are written."""
         self._leave_short_way()
         self._stage = max(self._stage, ENDED)
         return bool(self.batches or self._rest)
 
     def pause_writing(self) -> None:
-        """It reads more slowly than it asks."""
+        """Shrink the window, because the client is reading its replies too slowly."""
         self._is_slow = True
         self._leave_short_way()
         self._window = SLOW_WINDOW
 
     def resume_writing(self) -> None:
-        """It has caught up."""
+        """Resume reading, because the client has caught up."""
         self._is_slow = False
         if self._is_paused:
             self.pool.loop.call_soon(self._go_on)
 
     def close(self) -> None:
-        """Hang up now."""
+        """Abort the connection immediately."""
         self._forget()
         self._transport.abort()
 
     # -- requests ----------------------------------------------------------------------------
 
     def data_received(self, data: bytes) -> None:
-        """What the client has sent: most often one request, and then there is a short way.
+        """Handle client input, using the fast path if it is a single plain request.
 
-        Such a request has no batch. The session itself is who waits for its reply, and is given it
-        by `answer`.
+        A fast-path request has no batch. The session itself waits for the reply and receives it
+        through `answer`.
         """
         if self._way is FREE:
             pool = self.pool
@@ -169,7 +169,7 @@ class Session(asyncio.Protocol):
         self._receive(data)
 
     def _leave_short_way(self) -> None:
-        """What is under way alone is the first of several from now on."""
+        """Switch to the slow path, moving any fast-path request in flight into a batch."""
         if self._way is ALONE:
             self._first = Batch(self, 1, 0)
             self.batches.append(self._first)
@@ -177,7 +177,7 @@ class Session(asyncio.Protocol):
         self._way = QUEUED
 
     def _receive(self, data: bytes) -> None:
-        """What the client has sent, which may be much."""
+        """Process client input on the slow path, at most one window's worth at a time."""
         if self._stage >= QUIT:
             return
         if self._rest:
@@ -185,7 +185,7 @@ class Session(asyncio.Protocol):
             return
         most = self._window * REQUEST_BYTES
         if len(data) > most and not self._reader.unfinished:
-            at = data.rfind(b"\r\n*", 0, most) + 2  # before a request, if that can be
+            at = data.rfind(b"\r\n*", 0, most) + 2  # split before a request if possible
             if at > 1:
                 self._rest = data[at:]
                 data = data[:at]
@@ -195,11 +195,11 @@ class Session(asyncio.Protocol):
 
     @property
     def _is_full(self) -> bool:
-        """No more may be under way."""
+        """Whether the client has reached its limit of requests in flight, or reads too slowly."""
         return self._is_slow or self._asked > self._window or self._under_way > UNDER_WAY_BYTES
 
     def _pause(self) -> None:
-        """Read no more for now."""
+        """Pause reading from the client."""
         if self._stage < GONE:
             self._transport.pause_reading()
             self._is_paused = True
@@ -207,7 +207,7 @@ class Session(asyncio.Protocol):
                 self.pool.loop.call_soon(self._go_on)
 
     def _go_on(self) -> None:
-        """Read on, unless there is still too much under way."""
+        """Resume reading, unless too much is still in flight."""
         if self._stage is GONE or not self._is_paused or self._is_full:
             return
         self._is_paused = False
@@ -217,7 +217,7 @@ class Session(asyncio.Protocol):
             self._receive(rest)
 
     def _take(self, data: bytes) -> None:
-        """A chunk of requests: what is whole and well-formed first."""
+        """Dispatch a chunk's complete, well-formed requests, then pass the rest to the parser."""
         pieces = [] if self._reader.unfinished else cut(data)
         if pieces:
             aims = self.pool.routes.aims(pieces)
@@ -239,16 +239,16 @@ class Session(asyncio.Protocol):
             self._run_parsed(parsed, len(data))
 
     def _run_parsed(self, parsed: list[Request], size: int) -> None:
-        """Send on what the slower parser has read."""
+        """Dispatch the requests from the slower incremental parser."""
         self._run([words for words, _ in parsed], [raw[1:-2] for _, raw in parsed], size)
 
     def _run(self, aims: Sequence[Aim], pieces: list[bytes], size: int) -> None:
-        """Send requests to the servers of their keys, in order.
+        """Send requests to their keys' servers, in order.
 
         Args:
-            aims: of each the number of its server, or its words.
-            pieces: the bytes of each, as `requests.cut` has them.
-            size: how many bytes they are.
+            routes: For each request, its server index or its arguments.
+            pieces: The bytes of each request, in the format of `split_requests`.
+            size: The total size of the requests in bytes.
         """
         if not aims:
             return
@@ -271,7 +271,7 @@ class Session(asyncio.Protocol):
                     group[0].append(place)
                     group[1].append(pieces[place])
                 continue
-            # Anything else may go anywhere: what came before it goes first.
+            # Other requests may go to any server, so send the earlier requests first.
             self._send(groups, batch)
             groups = {}
             if not self._run_other(aim, pieces[place], batch, place):
@@ -279,11 +279,11 @@ class Session(asyncio.Protocol):
         self._send(groups, batch)
 
     def _send(self, groups: dict[int, tuple[list[int], list[bytes]]], batch: Batch) -> None:
-        """Hand requests to the connections of their servers.
+        """Queue requests on their servers' connections.
 
         Args:
-            groups: by the number of the server, places in the batch and the bytes of the requests.
-            batch: which they belong to.
+            groups: By server index, the requests' positions in the batch and their bytes.
+            batch: The batch that contains the requests.
         """
         only = self.pool.only
         for index, (places, pieces) in groups.items():
@@ -294,27 +294,27 @@ class Session(asyncio.Protocol):
                 connection.touch()
 
     def _connection(self, index: int) -> Connection:
-        """One of several connections to a server: the same one while requests are under way."""
-        if self._way is ALONE:  # none was
+        """Pick a connection to a server, keeping the same one while requests are in flight."""
+        if self._way is ALONE:  # nothing else is in flight
             self._used.clear()
         connection = self._used.get(index)
         if connection is None or connection.shard is not self.pool.shards[index]:
             connection = self._used[index] = self.pool.shards[index].next_connection()
         return connection
 
-    # -- requests that need a closer look --------------------------------------------------------
+    # -- requests that are not plain -------------------------------------------------------------
 
     def _run_other(self, words: list[bytes], piece: bytes, batch: Batch, place: int) -> bool:
-        """A request that is not plainly sent on.
+        """Handle a request that is not a plain one.
 
         Args:
-            words: it.
-            piece: its bytes, as `requests.cut` has them.
-            batch: which it belongs to.
-            place: which of them it is.
+            words: The request's arguments.
+            piece: The request's bytes, in the format of `split_requests`.
+            batch: The batch that contains the request.
+            position: The request's position in the batch.
 
         Returns:
-            Whether those after it are looked at.
+            Whether to continue with the following requests.
         """
         pool = self.pool
         command = find(words)
@@ -346,7 +346,7 @@ class Session(asyncio.Protocol):
         return True
 
     def _forward(self, key: bytes, piece: bytes, batch: Batch, place: int) -> None:
-        """Send a request to the server of a key."""
+        """Send a request to a key's server."""
         try:
             index = self.pool.index_of(key)
         except LookupError:
@@ -355,7 +355,7 @@ class Session(asyncio.Protocol):
         self._send({index: ([place], [piece])}, batch)
 
     def _split(self, command: Command, words: list[bytes], batch: Batch, place: int) -> None:
-        """Send each server its part of a request."""
+        """Split a multi-key request and send each server its fragment."""
         pool = self.pool
         try:
             targets = [pool.index_of(key) for key in words[1 :: command.step]]
@@ -376,7 +376,7 @@ class Session(asyncio.Protocol):
         return _OK if self.authenticated else _WRONG_PASSWORD
 
     def _end_at(self, batch: Batch, place: int) -> None:
-        """QUIT: nothing from this place on is answered, and then the connection ends."""
+        """Handle QUIT: drop the requests from this position on, then close the connection."""
         left = len(batch.replies) - place
         del batch.replies[place:]
         batch.missing -= left
@@ -387,14 +387,14 @@ class Session(asyncio.Protocol):
         batch.touch()
 
     def _hang_up(self) -> None:
-        """The client has sent what a proxy does not take."""
+        """Close the connection and count it as a client error."""
         self._is_faulty = True
         self.close()
 
     # -- replies -----------------------------------------------------------------------------
 
     def answer(self, place: int, reply: bytes) -> None:
-        """Write the reply to the request that has gone the short way, whose place is always 0."""
+        """Deliver the reply to the fast-path request, whose position is always 0."""
         if self._way is ALONE:
             self._way = FREE
             try:
@@ -406,17 +406,17 @@ class Session(asyncio.Protocol):
             first.answer(place, reply)
 
     def fail(self, place: int, failure: Failure) -> None:
-        """Likewise with what the proxy says itself, and count that."""
+        """Deliver a proxy error for the fast-path request, and count a forwarding error."""
         self.pool.forward_errors += 1
         self.answer(place, failure)
 
     def give_up(self) -> None:
-        """A bug of ours, or a lack of memory: log the exception, and keep nobody else waiting."""
+        """Log an unexpected exception (a bug or MemoryError) and close only this session."""
         self.pool.log.problem(traceback.format_exc())
         self.close()
 
     def flush(self) -> None:
-        """Write the replies that have come, as far as none is missing before them."""
+        """Write the replies that are ready, up to the first missing one."""
         self.touched = False
         if self._stage is GONE:
             return
@@ -440,7 +440,7 @@ class Session(asyncio.Protocol):
         self._flushed()
 
     def _flushed(self) -> None:
-        """Replies were written: the connection may be at its end, or there is room for more."""
+        """Close the connection if it is finished; otherwise grow the window and resume reading."""
         if self._stage is not ASKING:
             if not self.batches and not self._rest:
                 self._transport.close()
@@ -454,11 +454,11 @@ class Session(asyncio.Protocol):
 
 
 def _take_first(batch: Batch, out: list[bytes]) -> None:
-    """Move the replies that have come, up to the first that has not, from a batch."""
+    """Move a batch's replies to `out`, up to the first missing one."""
     replies = batch.replies
     at = batch.written
     while (reply := replies[at]) is not None:
         out.append(reply)
-        replies[at] = b""  # its memory is not needed twice
+        replies[at] = b""  # release the memory
         at += 1
     batch.written = at

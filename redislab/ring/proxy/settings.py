@@ -1,4 +1,4 @@
-"""What a configuration file says, as plain data. `conf.py` reads it."""
+"""Dataclasses for the proxy's configuration, which `conf.py` parses."""
 
 from __future__ import annotations
 
@@ -8,20 +8,20 @@ from redislab.ring.distributions import DEFAULT_DISTRIBUTION
 from redislab.ring.hashes import DEFAULT_HASH
 from redislab.ring.servers import Server
 
-# Of a chunk of memory of the original so many bytes are its own; a key has to fit into the rest.
+# The bytes of a twemproxy mbuf taken by its header. A key must fit into the rest.
 KEY_ROOM = 48
 MBUF_SIZE = 16384
 
 
 @dataclass(frozen=True, slots=True)
 class Listen:
-    """Where a pool's clients come to.
+    """A pool's listen address.
 
     Attributes:
-        text: as it stands in the file.
-        host: a host, or the path of a socket.
-        port: the port; 0 for a path.
-        permissions: of the socket's file; 0 for what the system gives it.
+        text: The address as written in the file.
+        host: A host, or a Unix socket path.
+        port: The port, or 0 for a Unix socket.
+        permissions: The mode of the socket file, or 0 for the system's default.
     """
 
     text: str
@@ -32,21 +32,20 @@ class Listen:
 
 @dataclass(frozen=True, slots=True)
 class PoolConfig:
-    """One pool; the names and defaults are those of the file.
+    """One pool's configuration, with the names and defaults of nutcracker.yml.
 
     Attributes:
-        name: what stands above it.
-        listen: where its clients come to.
-        servers: in nutcracker's order.
-        timeout: milliseconds that a reply may take; -1 for any time.
-        backlog: clients that may wait to be accepted.
-        client_connections: how many clients there may be; 0 for any number.
-        redis_auth: the password that clients need, and with which servers are addressed; b"" for
-            none.
-        redis_db: the database on the servers.
-        server_retry_timeout: milliseconds that a server stays ejected.
-        explain_refusals: answer what the proxy refuses with an error that says why, where the
-            original closes the connection. This directive is our own.
+        name: The pool's name.
+        listen: The address that clients connect to.
+        servers: The servers in nutcracker's order.
+        timeout: The request timeout in milliseconds, or -1 for no timeout.
+        backlog: The size of the listen queue.
+        client_connections: The maximum number of clients, or 0 for no limit.
+        redis_auth: The password required from clients and sent to servers, or b"" for none.
+        redis_db: The database to select on the servers.
+        server_retry_timeout: The time in milliseconds that a server stays ejected.
+        explain_refusals: Whether to answer a refused request with an explanatory error instead of
+            closing the connection as twemproxy does. A redislab extension.
     """
 
     name: str
@@ -72,13 +71,13 @@ class PoolConfig:
 
 @dataclass(frozen=True, slots=True)
 class ProxyConfig:
-    """A whole file.
+    """The configuration of a whole proxy.
 
     Attributes:
-        file: its name.
-        pools: in nutcracker's order: by name, shorter ones first.
-        mbuf_size: the option -m, which bounds the length of a key.
-        stats_host, stats_port: where the stats are shown; port 0 for nowhere.
+        file: The name of the config file.
+        pools: The pools in nutcracker's order: by name, shorter names first.
+        mbuf_size: The -m option, which limits the length of a key.
+        stats_host, stats_port: The stats address. Port 0 disables the stats.
     """
 
     file: str

@@ -1,7 +1,7 @@
-"""What a proxy counts: JSON for whoever connects to the stats port, and what each field means.
+"""Proxy statistics: the JSON served on the stats port, and the description of each field.
 
-The fields are nutcracker's, in its order and layout. It shows figures that are up to `-i`
-milliseconds old; here they are those of the moment. Follows `src/nc_stats.c` of twemproxy 0.5.0.
+The fields, their order and the layout are nutcracker's. Its figures are up to `-i` milliseconds
+old, whereas these are always current. Follows `src/nc_stats.c` of twemproxy 0.5.0.
 """
 
 from __future__ import annotations
@@ -16,7 +16,7 @@ if TYPE_CHECKING:
     from redislab.ring.proxy.pool import Pool
     from redislab.ring.proxy.servers import Shard
 
-VERSION: Final = "0.5.0"  # of the nutcracker that this stands in for
+VERSION: Final = "0.5.0"  # the nutcracker version that this proxy emulates
 
 POOL_FIELDS: Final = {
     "client_eof": "# eof on client connections",
@@ -44,7 +44,7 @@ SERVER_FIELDS: Final = {
 
 
 def describe() -> str:
-    """What each field means, as `nutcracker -D` prints it."""
+    """Return the field descriptions as `nutcracker -D` prints them."""
     lines = ["pool stats:"]
     lines += [f'  {name:<20}"{text}"' for name, text in POOL_FIELDS.items()]
     lines += ["", "server stats:"]
@@ -53,7 +53,7 @@ def describe() -> str:
 
 
 def snapshot(node: ProxyNode) -> dict[str, object]:
-    """Everything that is counted, as the stats port shows it."""
+    """Return all statistics as served on the stats port."""
     now = node.environment.unix_time()
     pools = node.pools.values()
     servers = sum(_open(shard) for pool in pools for shard in pool.shards)
@@ -67,7 +67,7 @@ def snapshot(node: ProxyNode) -> dict[str, object]:
         "version": VERSION,
         "uptime": int(now) - int(node.since),
         "timestamp": int(now),
-        # Those that listen are counted as well.
+        # Listening sockets count too.
         "total_connections": made + len(node.pools),
         "curr_connections": servers + clients + len(node.pools),
     }
@@ -116,13 +116,13 @@ def _open(shard: Shard) -> int:
 
 
 class StatsSession(asyncio.Protocol):
-    """Whoever connects is shown the stats, and the connection ends."""
+    """A connection to the stats port, which sends the stats and closes."""
 
     def __init__(self, show: Callable[[], dict[str, object]]) -> None:
         self._show = show
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
-        """Say all."""
+        """Write the stats as JSON and close the connection."""
         stream = cast("asyncio.Transport", transport)
         stream.write(json.dumps(self._show()).encode() + b"\n")
         stream.close()

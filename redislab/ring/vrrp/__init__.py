@@ -1,11 +1,11 @@
-"""VRRP: how several hosts share an address that is always at one of them, as keepalived does it.
+"""VRRP: several hosts share a virtual IP address that one of them holds, as with keepalived.
 
-In reading order: `messages.py` is the advertisement, the one message of the protocol. `table.py`
-has the states and every decision, and `router.py` runs them on a loop. What a router does to the
-network, its `Segment` does for it.
+In reading order: `messages.py` defines the advertisement, the protocol's only message. `table.py`
+is the state machine, and `router.py` runs it on an event loop. A router acts on the network through
+its `Segment`.
 
-Follows RFC 5798 (VRRP version 3). Where keepalived 2.2 does more than the RFC, so does this: it
-checks the program that the address is for, and answers a rival that should not be there.
+Follows RFC 5798 (VRRP version 3), plus two extensions of keepalived 2.2: it health-checks the
+service behind the address, and it answers an advertisement from a competing master.
 """
 
 from redislab.ring.vrrp.messages import Advertisement

@@ -1,7 +1,7 @@
-"""The advertisement of VRRP: bytes in, values out.
+"""Encode and decode VRRP advertisements.
 
-The one that has the address sends it to all others, once in an interval. It goes by IP (protocol
-112) to the group 224.0.0.18. Layout and checksum follow RFC 5798, section 5.2.
+The master sends an advertisement to all other routers once per interval, as IP protocol 112 to the
+multicast group 224.0.0.18. The layout and checksum follow RFC 5798, section 5.2.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ from ipaddress import IPv4Address
 GROUP = "224.0.0.18"
 PROTOCOL = 112
 RESIGNS = 0
-"""The priority of one that gives the address up."""
+"""The priority with which a master announces that it is giving up the address."""
 
 _VERSION_AND_TYPE = 0x31  # version 3, advertisement
 _HEAD = struct.Struct("!BBBBHH")
@@ -22,18 +22,18 @@ _INTERVAL_MASK = 0x0FFF
 
 
 class NotVrrpError(ValueError):
-    """These bytes are no advertisement of version 3; the message says why."""
+    """The bytes are not a valid VRRP version 3 advertisement. The message gives the reason."""
 
 
 @dataclass(frozen=True, slots=True)
 class Advertisement:
-    """What one router tells the others.
+    """A VRRP advertisement, which the master sends to the other routers.
 
     Attributes:
-        router_id: The number of the shared address, 1 to 255; "virtual_router_id" in keepalived.
-        priority: Of the sender, 1 to 255, or `RESIGNS`.
-        interval_cs: Hundredths of a second between two advertisements.
-        addresses: The shared addresses.
+        router_id: The virtual router ID, 1 to 255 ("virtual_router_id" in keepalived).
+        priority: The sender's priority, 1 to 255, or `RESIGN_PRIORITY`.
+        interval_cs: The advertisement interval in hundredths of a second.
+        addresses: The virtual IP addresses.
     """
 
     router_id: int
@@ -42,7 +42,7 @@ class Advertisement:
     addresses: tuple[str, ...]
 
     def to_bytes(self, source: str) -> bytes:
-        """The payload of the IP packet that comes from an address."""
+        """Encode the payload of an IP packet sent from `source`."""
         listed = b"".join(IPv4Address(each).packed for each in self.addresses)
         many = len(self.addresses)
         head = (_VERSION_AND_TYPE, self.router_id, self.priority, many, self.interval_cs)
@@ -51,10 +51,10 @@ class Advertisement:
 
     @classmethod
     def from_bytes(cls, data: bytes, source: str) -> Advertisement:
-        """Read such a payload.
+        """Decode the payload of an IP packet received from `source`.
 
         Raises:
-            NotVrrpError: It is too short, of another version, or its checksum is wrong.
+            NotVrrpError: The payload has the wrong length, version or checksum.
         """
         if len(data) < _HEAD.size or data[0] != _VERSION_AND_TYPE:
             raise NotVrrpError("this is no advertisement of VRRP version 3")
@@ -69,7 +69,7 @@ class Advertisement:
 
 
 def _checksum(source: str, data: bytes) -> int:
-    """The Internet checksum over the pseudo-header and the message; 0 for one that is right."""
+    """Return the Internet checksum of pseudo-header and message; 0 if the message is intact."""
     ends = IPv4Address(source).packed, IPv4Address(GROUP).packed
     covered = _PSEUDO_HEADER.pack(*ends, 0, PROTOCOL, len(data)) + data
     total: int = sum(struct.unpack(f"!{len(covered) // 2}H", covered))

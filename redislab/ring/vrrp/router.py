@@ -1,4 +1,4 @@
-"""One VRRP router: it runs the table of `table.py` on a loop, with timers and a network segment."""
+"""A VRRP router, which runs the state machine of `table.py` with timers on a network segment."""
 
 from __future__ import annotations
 
@@ -13,17 +13,17 @@ from redislab.ring.vrrp.table import TABLE, Do, Event, State, heard, silence_sec
 
 @dataclass(frozen=True, slots=True)
 class Settings:
-    """What a router is told, by names close to those of keepalived.conf.
+    """A router's configuration, with names close to those in keepalived.conf.
 
     Attributes:
-        source: Its own address.
-        address: The shared address.
-        priority: 1 to 254. The highest gets the address.
-        router_id: The number of the shared address; all routers that share it have the same.
-        interval: Seconds between two advertisements ("advert_int").
-        preempts: Whether it takes the address from a router of lower priority.
-        refresh: Seconds between two gratuitous ARPs of the one that has the address
-            ("garp_master_refresh"); 0 is never.
+        source: The router's own address.
+        address: The virtual IP address.
+        priority: 1 to 254. The router with the highest priority gets the address.
+        router_id: The virtual router ID, the same for all routers that share the address.
+        interval: Seconds between advertisements ("advert_int").
+        preempts: Whether the router takes the address from a master of lower priority.
+        refresh: Seconds between the master's gratuitous ARPs ("garp_master_refresh"); 0 disables
+            the refresh.
     """
 
     source: str
@@ -36,38 +36,38 @@ class Settings:
 
 
 class Segment(Protocol):
-    """The network that a router is on, and its host's interface to it."""
+    """A router's network segment, and its host's interface to that network."""
 
     def send(self, data: bytes) -> None:
         """Send an advertisement to all other routers."""
         ...
 
     def take(self) -> None:
-        """Give the host the shared address."""
+        """Add the virtual IP address to the host."""
         ...
 
     def leave(self) -> None:
-        """Take the shared address from the host."""
+        """Remove the virtual IP address from the host."""
         ...
 
     def announce(self) -> None:
-        """Send gratuitous ARP: whoever hears it sends here what is for the shared address."""
+        """Send gratuitous ARP, which directs traffic for the virtual IP address to this host."""
         ...
 
     def log(self, text: str) -> None:
-        """Write a line into the log."""
+        """Write a line to the log."""
         ...
 
 
 class Router:
-    """One router.
+    """A VRRP router.
 
     Args:
-        settings: What it is told.
-        segment: The network that it is on.
+        settings: The router's configuration.
+        segment: The network that the router is on.
 
     Attributes:
-        state: What it is now.
+        state: The current state.
     """
 
     def __init__(self, settings: Settings, segment: Segment) -> None:
@@ -76,14 +76,15 @@ class Router:
         self._segment = segment
         self._timer: asyncio.TimerHandle | None = None
         self._refresh: asyncio.TimerHandle | None = None
-        # A message comes in no context of its own, and what it sets off belongs to this router.
+        # Messages arrive without a context of their own, so run the timers that they start in this
+        # router's context.
         self._context = copy_context()
 
     def __repr__(self) -> str:
         return f"<Router {self.settings.source}, {self.state.value}>"
 
     def take(self, event: Event) -> None:
-        """Something has happened; what does not matter in this state is ignored."""
+        """Apply an event's transition; ignore events that have none in the current state."""
         way = TABLE[self.state].get(event)
         if way is None:
             return
@@ -96,7 +97,7 @@ class Router:
             self._do(each)
 
     def hear(self, data: bytes, source: str) -> None:
-        """An advertisement has come from an address. One of another group is ignored."""
+        """Handle a packet from `source`; ignore it if invalid or for another virtual router."""
         try:
             told = Advertisement.from_bytes(data, source)
         except NotVrrpError:
@@ -108,11 +109,11 @@ class Router:
         self.take(heard(self.state, own, other, preempts=self.settings.preempts))
 
     def crash(self) -> None:
-        """Its host is gone: it does nothing more, and tells nobody."""
+        """Stop silently, as if the host had crashed."""
         self._cancel()
         self.state = State.INIT
 
-    # -- inside ----------------------------------------------------------------------------------
+    # -- internals -------------------------------------------------------------------------------
 
     def _do(self, what: Do) -> None:
         told, segment = self.settings, self._segment

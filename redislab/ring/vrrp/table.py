@@ -1,12 +1,12 @@
-"""VRRP's states and decisions: who has the shared address, and when that changes.
+"""The VRRP state machine: which router holds the virtual IP address, and when that changes.
 
-`TABLE` says of every state what may happen in it, where that leads, and what is done on the way.
-`heard` decides what an advertisement means to the one that hears it. The times are functions of the
-priority and the interval. The book draws its picture of VRRP from this table.
+`TABLE` lists, for each state, the possible events with their target state and actions.
+`classify_advertisement` turns a received advertisement into an event. The timeouts are functions of
+the priority and the interval. The book draws its VRRP diagram from this table.
 
-Follows RFC 5798, section 6.4, and keepalived 2.2 in two ways: a router whose check fails gives the
-address up (the state FAULT), and one that has the address answers a rival of lower priority with an
-advertisement and a gratuitous ARP. The RFC lets it keep silent.
+Follows RFC 5798, section 6.4, with two additions from keepalived 2.2: a router whose health check
+fails gives up the address (the FAULT state), and a master answers a lower-priority advertisement
+with its own advertisement and a gratuitous ARP, where the RFC lets it stay silent.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ _PRIORITIES = 256
 
 
 class State(Enum):
-    """What a router is; the words are keepalived's."""
+    """A router's state, named as in keepalived."""
 
     INIT = "INIT"
     BACKUP = "BACKUP"
@@ -30,7 +30,7 @@ class State(Enum):
 
 
 class Event(Enum):
-    """What may happen to a router."""
+    """An event that drives a router's state machine."""
 
     STARTED = "it starts"
     STOPPED = "it ends in an orderly way"
@@ -44,7 +44,7 @@ class Event(Enum):
 
 
 class Do(Enum):
-    """What a router does on its way from one state to the next."""
+    """An action that a router performs during a transition."""
 
     TAKE = "take the address"
     LEAVE = "remove the address"
@@ -57,7 +57,7 @@ class Do(Enum):
 
 @dataclass(frozen=True)
 class Way:
-    """Where an event leads, and what is done, in this order."""
+    """The target state of an event, and the actions to perform in order."""
 
     target: State
     does: tuple[Do, ...] = ()
@@ -72,7 +72,7 @@ TABLE: dict[State, dict[Event, Way]] = {
     State.BACKUP: {
         Event.SILENCE: Way(State.MASTER, (Do.TAKE, Do.ADVERTISE, Do.ANNOUNCE)),
         Event.BETTER: Way(State.BACKUP, (Do.WAIT,)),
-        # It waits on, and takes the address from the other one when that time is over: preemption.
+        # Leave the timer running, so that this router takes over when it expires (preemption).
         Event.WORSE: Way(State.BACKUP),
         Event.RESIGNED: Way(State.BACKUP, (Do.WAIT_A_BIT,)),
         Event.FAILED: Way(State.FAULT),
@@ -96,29 +96,29 @@ TABLE: dict[State, dict[Event, Way]] = {
 def heard(
     state: State, own: tuple[int, str], other: tuple[int, str], *, preempts: bool = True
 ) -> Event:
-    """What an advertisement means to the router that hears it.
+    """Return the event that an advertisement represents for the receiving router.
 
     Args:
-        state: Of the one that hears it.
-        own: Its priority and address.
-        other: Those of the sender.
-        preempts: Whether a router takes the address from one of lower priority.
+        state: The receiver's state.
+        own: The receiver's priority and address.
+        other: The sender's priority and address.
+        preempts: Whether a router takes the address from a master of lower priority.
     """
     if other[0] == RESIGNS:
         return Event.RESIGNED
     if state is State.MASTER:
-        # Of two with one priority, the higher address wins.
+        # With equal priorities, the higher address wins.
         return Event.BETTER if _rank(other) > _rank(own) else Event.WORSE
     return Event.BETTER if other[0] >= own[0] or not preempts else Event.WORSE
 
 
 def skew_seconds(priority: int, interval: float) -> float:
-    """How much longer than others a router waits: the less, the higher its priority."""
+    """Return the extra wait before a takeover ("Skew_Time"), shorter for higher priorities."""
     return (_PRIORITIES - priority) * interval / _PRIORITIES
 
 
 def silence_seconds(priority: int, interval: float) -> float:
-    """After how long a silence a router takes the address ("Master_Down_Interval")."""
+    """Return the silence after which a backup takes the address ("Master_Down_Interval")."""
     return 3 * interval + skew_seconds(priority, interval)
 
 

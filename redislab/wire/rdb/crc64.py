@@ -1,15 +1,15 @@
-"""The checksum of RDB: CRC-64 with the polynomial of Jones (`src/crc64.c` of Redis 7.0).
+"""The RDB checksum: CRC-64 with the Jones polynomial (`src/crc64.c` of Redis 7.0).
 
-A checksum is the remainder of a division of polynomials over GF(2), by one of degree 64. Python has
-no quick operation on single bytes, but shifts and XORs of integers of any size run at the speed of
-memory. So a block of bytes is divided as one large integer.
+A CRC is the remainder of a polynomial division over GF(2), here by a polynomial of degree 64.
+Python is slow on single bytes, but shifts and XORs of big integers run at memory speed, so a block
+of bytes is divided as one large integer.
 
-What makes that cheap are multiples of the polynomial with few terms. Where `x**n + x**a + x**b +
-... + 1` is a multiple, a term `x**(n + i)` has the same remainder as `x**(a + i) + x**(b + i) +
-... + x**i`. A whole run of high terms is so replaced by a few shifted copies of itself, and
-squaring a multiple doubles all its exponents, so that there is one for blocks of every size. Two
-multiples with 7 and 9 terms were found by search; they bring a block down to some 200 bytes, which
-are left to a table in the usual way. That takes some 300 MB a second, and the table alone 15 MB.
+Sparse multiples of the polynomial make that cheap. If `x**n + x**a + x**b + ... + 1` is a multiple,
+then a term `x**(n + i)` has the same remainder as `x**(a + i) + x**(b + i) + ... + x**i`. A whole
+run of high terms can thus be replaced by a few shifted copies of itself. Squaring a multiple
+doubles all its exponents, which gives a multiple for every block size. Two multiples with 7 and 9
+terms were found by search. They reduce a block to about 200 bytes, which the usual lookup table
+finishes. This runs at about 300 MB/s, against 15 MB/s for the table alone.
 
 The checksum is reflected: bit 0 of a block, read as a little-endian integer, is its highest term.
 """
@@ -19,12 +19,12 @@ from __future__ import annotations
 from functools import cache, reduce
 from operator import getitem, xor
 
-_POLYNOMIAL = 0x95AC9329AC4BC9B5  # x**64 left out, x**63 in bit 0
-_TABLE_BYTES = 320  # a remainder as short as this is left to the table
+_POLYNOMIAL = 0x95AC9329AC4BC9B5  # x**64 omitted, x**63 in bit 0
+_TABLE_BYTES = 320  # input this short is left to the lookup table
 _BLOCK_BYTES = 1 << 17
 _SHORT_BYTES = 64
 
-# Exponents of multiples of the polynomial, falling; tests/wire/rdb divides them.
+# The exponents of multiples of the polynomial, in descending order; tests/wire/rdb verifies them.
 MULTIPLES = (
     (13617, 4356, 3930, 3242, 2094, 1411, 0),
     (1588, 665, 548, 504, 208, 202, 142, 26, 0),
@@ -32,7 +32,7 @@ MULTIPLES = (
 
 
 def crc64(data: bytes, before: int = 0) -> int:
-    """The checksum of some bytes, going on from the checksum of those before them."""
+    """Return the checksum of `data`, continuing from the checksum `crc` of the earlier bytes."""
     if len(data) <= _SHORT_BYTES and not before:
         return reduce(xor, map(getitem, _by_place(len(data)), data), 0)
     for start in range(0, len(data), _BLOCK_BYTES):
@@ -48,10 +48,10 @@ def crc64(data: bytes, before: int = 0) -> int:
 
 @cache
 def _by_place(size: int) -> tuple[tuple[int, ...], ...]:
-    """For each place in so many bytes, what each byte there adds to the checksum.
+    """Return, for each position in `size` bytes, a table of each byte's checksum contribution.
 
-    The checksum is linear. So that of a short value, as MIGRATE sends them by the thousand, is the
-    XOR of one entry a byte, and needs no loop in Python.
+    The checksum is linear, so for a short value, of which MIGRATE sends thousands, it is the XOR of
+    one table entry per byte and needs no Python loop.
     """
     if size <= 1:
         return (_TABLE,) * size
@@ -60,12 +60,12 @@ def _by_place(size: int) -> tuple[tuple[int, ...], ...]:
 
 
 def _fold(data: bytes, before: int) -> bytes:
-    """Shorter bytes with the same checksum, if one starts from 0 with them."""
+    """Reduce data to fewer bytes that have the same checksum when starting from 0."""
     value = int.from_bytes(data, "little") ^ before
     bits = 8 * len(data)
     for degree, gap, shifts in _RUNGS:
         while bits - degree >= gap // 2:
-            # The highest terms, as many as can be replaced by terms that all stay below them.
+            # Take as many of the highest terms as can be replaced by terms that are all lower.
             take = min(bits - degree, gap) & ~7
             high = value & (1 << take) - 1
             value >>= take
@@ -78,7 +78,7 @@ def _fold(data: bytes, before: int) -> bytes:
 
 
 def _table() -> tuple[int, ...]:
-    """The checksum of each single byte."""
+    """Return the checksum of each single byte."""
     found = []
     for byte in range(256):
         value = byte
@@ -89,9 +89,9 @@ def _table() -> tuple[int, ...]:
 
 
 def _rungs() -> list[tuple[int, int, list[int]]]:
-    """Multiples for blocks of every size, the largest first.
+    """Return the multiples for all block sizes, largest first.
 
-    Of each: its degree, by how much the second term is lower, and the same of all lower terms.
+    Each is a tuple of its degree, the gap to its second term, and the gaps to all lower terms.
     """
     found = []
     most = 8 * _BLOCK_BYTES

@@ -1,8 +1,8 @@
-"""What can be wrong with RDB data, in the words of Redis 7.0 (`src/rdb.c`).
+"""RDB errors, with the messages of Redis 7.0 (`src/rdb.c`).
 
-`RdbError` is the one exception of this package. A `Fault` is a reason as Redis logs it, with the
-line of `rdb.c` that its log tells and that the log of a node here tells too. What the whole log
-looks like stands in `report.py`.
+`RdbError` is the base of all errors that this package raises to callers. A `Fault` is a message as
+Redis logs it, with the `rdb.c` line number that both Redis and our nodes log. `report.py` builds
+the full log output.
 """
 
 from __future__ import annotations
@@ -12,14 +12,14 @@ from typing import NamedTuple
 
 
 class Fault(NamedTuple):
-    """A reason, and the line of `rdb.c` in Redis 7.0.15 that gives it."""
+    """An error message, and the line of `rdb.c` in Redis 7.0.15 that logs it."""
 
     line: int
     reason: str
 
 
 class Ending(Enum):
-    """How a server ends that finds such a fault in its file."""
+    """The way a server exits when it finds this kind of error in its RDB file."""
 
     CHECKED = "it checks the file once more, reports, and exits"
     REFUSED = "loading fails with 'Invalid argument', and it exits"
@@ -27,17 +27,17 @@ class Ending(Enum):
 
 
 class RdbError(Exception):
-    """Data that is no RDB, or damaged.
+    """The data is not RDB, or is corrupt.
 
     Attributes:
-        reason: what is wrong, as Redis says it.
-        line: the line of `rdb.c`, or 0 where Redis tells none.
-        at: where in the data at hand it was found, or -1 where the parser has read on.
-        offset: how many bytes were read before; -1 until the reader has filled it in.
-        ending: how a server ends on it.
-        before: a line that Redis logs before the reason.
-        checked: how the checker of files says it, where that differs.
-        short: the data ended too early; all that is missing may still be on its way.
+        reason: Redis's error message.
+        line: The line of `rdb.c`, or 0 if Redis logs none.
+        at: The error's position in the current buffer, or -1 for the parser's current position.
+        offset: The number of bytes read before the error; -1 until the reader sets it.
+        exit_mode: The way a server exits on this error.
+        log_before: Text that Redis logs before the reason.
+        checker_message: The message of `redis-check-rdb`, if it differs from the reason.
+        truncated: Whether the data ended too early, so the rest may still arrive.
     """
 
     def __init__(
@@ -64,10 +64,10 @@ class RdbError(Exception):
 
 
 class UnsupportedError(RdbError):
-    """Sound data of a later server than 7.0, for which there is no place here.
+    """Valid data from a server newer than 7.0 that this server cannot represent.
 
     Attributes:
-        what: what it is, as a part of a sentence.
+        detail: A clause that describes the unsupported data.
     """
 
     def __init__(self, what: str, key: bytes | None = None) -> None:
@@ -81,51 +81,51 @@ _LOST = "Short read or OOM loading DB. Unrecoverable error, aborting now."
 
 
 def cut_short() -> RdbError:
-    """The data ended in the middle of something, or made no sense as Redis reads it."""
+    """The error for data that ends in the middle of an item."""
     return RdbError(UNEXPECTED_END, before=_LOST, short=True)
 
 
 def unreadable(at: int = -1) -> RdbError:
-    """Something Redis says no more of than that it could not read it."""
+    """The error for invalid data that Redis reports only as a short read."""
     return RdbError(UNEXPECTED_END, at=at, before=_LOST)
 
 
 def no_signature() -> RdbError:
-    """The first five bytes are others."""
+    """The error for a file that does not start with the RDB signature."""
     reason = "Wrong signature trying to load DB from file"
     return RdbError(Fault(0, reason), ending=Ending.REFUSED)
 
 
 def unknown_version(version: int) -> RdbError:
-    """A version of a later server than those whose files are read."""
+    """The error for an unsupported RDB version."""
     reason = f"Can't handle RDB format version {version}"
     return RdbError(Fault(0, reason), ending=Ending.REFUSED)
 
 
 def unknown_type(number: int) -> RdbError:
-    """Neither a value's type nor an opcode."""
+    """The error for a byte that is neither a value type nor an opcode."""
     fault = Fault(2681, f"Unknown RDB encoding type {number}")
     return RdbError(fault, checked=f"Invalid object type: {number}")
 
 
 def unknown_length(at: int) -> RdbError:
-    """The first byte of a length is none."""
+    """The error for an invalid first byte of a length."""
     return RdbError(Fault(236, "Unknown length encoding 2 in rdbLoadLen()"), at=at)
 
 
 def unknown_string(number: int, at: int) -> RdbError:
-    """A string written in a way that does not exist."""
+    """The error for an unknown string encoding."""
     return RdbError(Fault(529, f"Unknown RDB string encoding type {number}"), at=at)
 
 
 def wrong_checksum(computed: int, found: int) -> RdbError:
-    """The data are not those that were written."""
+    """The error for a checksum mismatch."""
     before = f"Wrong RDB checksum expected: ({computed:x}) but got ({found:x}). Aborting now."
     return RdbError(Fault(3225, "RDB CRC error"), before=before, checked="RDB CRC error")
 
 
 def unknown_database(databases: int) -> RdbError:
-    """A key for a database that the server does not have."""
+    """The error for a database number that the server does not have."""
     reason = (
         "FATAL: Data file was created with a Redis server configured to handle more than "
         f"{databases} databases. Exiting"
@@ -134,13 +134,13 @@ def unknown_database(databases: int) -> RdbError:
 
 
 def duplicated_key(key: bytes, database: int) -> RdbError:
-    """A key stands in the file twice."""
+    """The error for a key that occurs twice."""
     reason = f"RDB has duplicated key '{shown(key)}' in DB {database}"
     return RdbError(Fault(0, reason), ending=Ending.EXITS)
 
 
 def module_value(module: int) -> RdbError:
-    """A value of a module: there are no modules here."""
+    """The error for a module value; modules are not supported."""
     reason = (
         "The RDB file contains module data I can't load: no matching module type "
         f"'{module_name(module)}'"
@@ -149,7 +149,7 @@ def module_value(module: int) -> RdbError:
 
 
 def module_aux(module: int) -> RdbError:
-    """A module's data apart from keys."""
+    """The error for a module's auxiliary data."""
     reason = (
         "The RDB file contains AUX module data I can't load: no matching module "
         f"'{module_name(module)}'"
@@ -158,12 +158,12 @@ def module_aux(module: int) -> RdbError:
 
 
 def bad_module_aux() -> RdbError:
-    """A module's data apart from keys, in a form that does not exist."""
+    """The error for malformed auxiliary data of a module."""
     return RdbError(Fault(3066, "bad when_opcode"), checked="bad when_opcode")
 
 
 def bad_library(problem: str, *, short: bool = False) -> RdbError:
-    """A library of functions that does not load."""
+    """The error for a function library that fails to load."""
     what = f"Failed loading library, {problem}"
     return RdbError(UNEXPECTED_END, before=f"{what}\n{_LOST}", checked=what, short=short)
 
@@ -172,12 +172,12 @@ _NAME_CHARACTERS = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz01234567
 
 
 def module_name(number: int) -> str:
-    """The nine characters in the upper 54 bits of a module's number (`moduleTypeNameByID`)."""
+    """Decode the nine-character name in the top 54 bits of a module ID (`moduleTypeNameByID`)."""
     return "".join(_NAME_CHARACTERS[number >> 10 + 6 * place & 63] for place in range(8, -1, -1))
 
 
 def shown(text: bytes) -> str:
-    """Bytes as they come out in a log: what follows a zero byte is not shown."""
+    """Decode bytes for the log, truncating at the first NUL as C does."""
     return text.partition(b"\0")[0].decode("utf-8", "surrogateescape")
 
 
@@ -228,5 +228,5 @@ PENDING_WITHOUT_CONSUMER = Fault(2611, "Stream CG PEL entry without consumer")
 
 
 def duplicated_group(name: bytes) -> Fault:
-    """Two groups of a stream have one name."""
+    """The fault for two consumer groups of a stream with the same name."""
     return Fault(2480, f"Duplicated consumer group name {shown(name)}")

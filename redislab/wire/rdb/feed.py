@@ -1,12 +1,13 @@
-"""Bytes that come in pieces, and parsers that wait for them.
+"""The input buffer for incremental RDB parsers.
 
-A parser here is a generator: it yields where it needs more bytes than there are, and goes on when
-they have come, so that a file can be read from a socket without stopping anything else. `Feed`
-holds the bytes that have come and were not read yet; a parser takes them from `data`, from `at` on.
+A parser here is a generator that yields when it needs more bytes and resumes once they have
+arrived, so a file can be read from a socket without blocking. `Feed` holds the bytes received but
+not yet read, and a parser reads them from `data`, starting at `at`.
 
-A plain function `parse(data, at)` returns what it found and where that ends. It raises `Short` (or
-IndexError, for a single byte) when the data end too early; `Feed.step` runs one and, if it is
-short, waits and runs it again. So such a function reads little; long things take many steps.
+A plain function `parse(data, at)` returns a value and its end position. It raises `NeedData` (or
+IndexError, for a single byte) if the data ends too early. `Feed.step` runs such a function and, if
+it needs data, waits and runs it again. These functions should therefore read little; long values
+take many steps.
 """
 
 from __future__ import annotations
@@ -19,16 +20,16 @@ from redislab.wire.rdb.faults import Fault, RdbError, cut_short
 
 T = TypeVar("T")
 
-# Yields while it waits for bytes; returns what it has read.
+# A generator that yields while it waits for bytes, and returns the parsed value.
 Parsing = Generator[None, None, T]
 
 
-class Short(Exception):  # noqa: N818 - no error: it is how a parser asks for more
-    """There are too few bytes.
+class Short(Exception):  # noqa: N818 - not an error, but a request for more data
+    """The parser needs more bytes.
 
     Attributes:
-        at: up to where the data were read.
-        need: how long the data must be at the least.
+        at: The position up to which the data was read.
+        need: The minimum length that the data must have.
     """
 
     def __init__(self, at: int, need: int) -> None:
@@ -38,15 +39,16 @@ class Short(Exception):  # noqa: N818 - no error: it is how a parser asks for mo
 
 
 class Feed:
-    """The bytes that a parser has not read yet.
+    """A buffer of the bytes that a parser has not read yet.
 
     Args:
-        checksum: keep the checksum of what was read.
+        checksum: Whether to compute the checksum of the bytes read.
 
     Attributes:
-        data: bytes at hand; those before `at` have been read.
-        ended: no more bytes will come.
-        wanted: how many bytes must have come before it is of use to go on.
+        data: The current buffer.
+        at: The read position in `data`.
+        ended: Whether the input has ended.
+        needed: The number of new bytes that the parser needs before it can resume.
     """
 
     def __init__(self, *, checksum: bool = False) -> None:
@@ -54,27 +56,27 @@ class Feed:
         self.at = 0
         self.ended = False
         self.wanted = 1
-        self._base = 0  # how many bytes were there before `data`
+        self._base = 0  # the number of bytes before `data`
         self._waiting: list[bytes] = []
         self._waiting_bytes = 0
         self._checksum = 0 if checksum else None
 
     @property
     def offset(self) -> int:
-        """How many bytes were read in all."""
+        """The total number of bytes read."""
         return self._base + self.at
 
     def add(self, data: bytes) -> bool:
-        """More bytes have come; tell whether there are enough to go on."""
+        """Add input and return whether there is enough for the parser to resume."""
         self._waiting.append(data)
         self._waiting_bytes += len(data)
         return self._waiting_bytes >= self.wanted
 
     def more(self, short: Short | None = None) -> Parsing[None]:
-        """Wait for more bytes; `data` begins with the first one not read, and `at` is 0.
+        """Wait for more bytes. Afterward `data` starts at the first unread byte and `at` is 0.
 
         Raises:
-            RdbError: no more will come.
+            RdbError: The input has ended.
         """
         end = len(self.data)
         self.wanted = 1 if short is None else max(short.need - end, 1)
@@ -92,10 +94,10 @@ class Feed:
     def step(
         self, parse: Callable[[bytes, int], tuple[T, int]], cut: Fault | None = None
     ) -> Parsing[T]:
-        """Read one thing.
+        """Run a parse function, waiting for more bytes as needed.
 
         Raises:
-            RdbError: the data end too early, or are bad; with the words of `cut` for the former.
+            RdbError: The data is invalid, or truncated (reported as `truncation_fault`, if given).
         """
         while True:
             short = None
@@ -113,16 +115,16 @@ class Feed:
                 raise RdbError(cut, short=True) if cut is not None else error from None
 
     def checksum(self) -> int | None:
-        """The checksum of all that was read, or None if none is kept."""
+        """Return the checksum of all bytes read, or None if it is not computed."""
         self._forget()
         return self._checksum
 
     def rest(self) -> bytes:
-        """What has come and was not read."""
+        """Return the bytes received but not read."""
         return b"".join([self.data[self.at :], *self._waiting])
 
     def _forget(self) -> None:
-        """Let go of the bytes that were read."""
+        """Drop the bytes already read, adding them to the checksum."""
         if not self.at:
             return
         if self._checksum is not None:

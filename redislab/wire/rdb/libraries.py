@@ -1,7 +1,7 @@
-"""Libraries of functions in RDB (`rdbFunctionLoad`, `rdbSaveFunctions` in `src/rdb.c`, 7.0).
+"""Function libraries in RDB (`rdbFunctionLoad`, `rdbSaveFunctions` in `src/rdb.c`, 7.0).
 
-A library is its source, which begins with `#!engine name=...`. The release candidates of 7.0 kept
-engine and name apart; a library written so comes out in today's form.
+A library is stored as its source, which starts with `#!engine name=...`. The 7.0 release candidates
+stored the engine and name separately; such a library is converted to the final form.
 """
 
 from __future__ import annotations
@@ -20,10 +20,10 @@ T = TypeVar("T")
 
 
 def read_library(feed: Feed, opcode: int) -> Parsing[bytes]:
-    """The source of a library.
+    """Read the source of a library.
 
     Raises:
-        RdbError: the data end too early, or are damaged; the reason says what could not be read.
+        RdbError: The data is truncated or corrupt. The reason names the part that failed.
     """
     if opcode == Opcode.FUNCTION_2:
         return (yield from _read(feed, read_string, "library payload"))
@@ -44,5 +44,5 @@ def _read(feed: Feed, parse: Callable[[bytes, int], tuple[T, int]], what: str) -
 
 
 def write_library(source: bytes, write: WriteString = string) -> bytes:
-    """A library as it stands in a file, and in what FUNCTION DUMP answers."""
+    """Encode a library for an RDB file or a FUNCTION DUMP payload."""
     return bytes((Opcode.FUNCTION_2,)) + write(source)

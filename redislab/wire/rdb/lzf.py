@@ -1,29 +1,28 @@
-"""LZF, as Redis' strings are compressed in RDB (`src/lzf_c.c` and `lzf_d.c` of Redis 7.0).
+"""LZF compression of RDB strings (`src/lzf_c.c` and `lzf_d.c` of Redis 7.0).
 
-A compressed string is a sequence of instructions. A byte below 32 says that this many bytes and one
-more follow as they are. Any other byte says to repeat what has come out before: its first three
-bits are the length less two (7 means that the next byte is to be added), the rest and the byte
-after are the distance back, less one.
+A compressed string is a sequence of instructions. A control byte n below 32 is followed by n + 1
+literal bytes. Any other byte is a back-reference: its top three bits are the length minus two (7
+means that the next byte is added), and the remaining bits and the following byte are the distance
+minus one.
 
-An instruction makes seven bytes or so, and takes Python a fifth of a microsecond; so where the
-package `python-neo-lzf` is installed (extra `fast`), its function in C decompresses. To compress
-takes Python longer still, a tenth of a microsecond a byte and more, so that is done in C or not at
-all.
+An instruction yields about seven bytes and takes Python 0.2 microseconds, so the C function of
+`python-neo-lzf` (the `fast` extra) is used if it is installed. Compressing in Python would be
+slower still, at 0.1 microseconds per byte or more, so it is done in C or not at all.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable
 
-_MOST_A_BYTE = 88  # three bytes repeat 264 at the most
-_GAIN = 4  # bytes that compression has to save
+_MOST_A_BYTE = 88  # a three-byte instruction yields at most 264 bytes
+_GAIN = 4  # bytes that compression must save
 
 
 def decompress_in_python(data: bytes, length: int) -> bytes | None:
-    """The string that was compressed, or None if it is not of this length or the data are bad."""
+    """Return the decompressed string, or None if the data is invalid or the length is wrong."""
     out = bytearray()
     at, end = 0, len(data)
-    size = 0  # of what has come out, if there was as much to copy as the instructions say
+    size = 0  # the output size according to the instructions
     try:
         while at < end:
             control = data[at]
@@ -35,7 +34,7 @@ def decompress_in_python(data: bytes, length: int) -> bytes | None:
                 if stop >= end:
                     at = stop
                     break
-                control = data[stop]  # most often something is repeated next
+                control = data[stop]  # a back-reference usually follows
                 at = stop + 1
                 if control < 32:
                     at = stop
@@ -53,7 +52,7 @@ def decompress_in_python(data: bytes, length: int) -> bytes | None:
             stop = begin + count
             if stop <= size:
                 out += out[begin:stop]
-            else:  # it repeats what it is writing
+            else:  # the copy overlaps its own output
                 out += (out[begin:] * (count // (size - begin) + 1))[:count]
             size += count
     except IndexError:
@@ -68,7 +67,7 @@ def _choose() -> Callable[[bytes, int], bytes | None]:
         return decompress_in_python
 
     def checked(data: bytes, length: int) -> bytes | None:
-        if not data or length > _MOST_A_BYTE * len(data):  # so much space is not even to be made
+        if not data or length > _MOST_A_BYTE * len(data):  # do not even allocate that much
             return None if length else b""
         try:
             out: bytes | None = in_c(data, length)
@@ -86,8 +85,8 @@ def _choose_compression() -> Callable[[bytes], bytes | None] | None:
         return None
 
     def checked(data: bytes) -> bytes | None:
-        """A string of at least six bytes, compressed; None if that does not save four of them."""
-        # The function has room for one byte more than it is told.
+        """Compress a string of at least six bytes; return None if that saves fewer than four."""
+        # The C function allows one more byte of output than the limit it is given.
         out: bytes | None = in_c(data, len(data) - _GAIN - 1)
         return out
 
@@ -96,6 +95,6 @@ def _choose_compression() -> Callable[[bytes], bytes | None] | None:
 
 decompress = _choose()
 
-# None without the package. Its table of what has come before is not cleared between two strings, as
-# in Redis, so the same one may come out in different ways: every one is right, none is foreseeable.
+# None if the package is not installed. As in Redis, its hash table is not cleared between strings,
+# so the output for a given string is always valid but not deterministic.
 compress = _choose_compression()

@@ -1,21 +1,21 @@
-"""Reading a value of any type (`rdbLoadObject` in `src/rdb.c` of Redis 7.0).
+"""Read an RDB value of any type (`rdbLoadObject` in `src/rdb.c` of Redis 7.0).
 
-However a value was encoded, it comes out as one of these:
+Whatever its encoding, a value is returned as one of these:
 
 | type | value |
 | --- | --- |
 | string | `bytes` |
 | list | `list[bytes]` |
-| set | `dict[bytes, int]`, each member with its place |
+| set | `dict[bytes, int]`, each member with its index |
 | hash | `dict[bytes, bytes]` |
 | sorted set | `dict[bytes, float]`, each member with its score |
 | stream | `StreamData`, see `streams.py` |
 
-A list, set, hash or sorted set without elements is none: Redis skips a key that has one. All is
-checked that Redis checks with `sanitize-dump-payload yes`.
+Redis skips a key whose list, set, hash or sorted set is empty. All the checks that Redis does with
+`sanitize-dump-payload yes` are applied.
 
-There are two ways to read. `WHOLE` has plain functions for values that have come whole and are
-small, which is the common case and the quick one. `read_object` waits for whatever has not come.
+There are two ways to read. `BUFFERED_PARSERS` has plain functions for small values that are
+completely buffered, which is the common and fast case. `read_object` waits for missing data.
 """
 
 from __future__ import annotations
@@ -59,10 +59,10 @@ from redislab.wire.rdb.strings import read_fixed, read_length, read_string, read
 
 _DOUBLE = Struct("<d")
 _OLD_NAN, _OLD_INFINITY, _OLD_MINUS_INFINITY = 253, 254, 255
-_LISTPACK_FIELDS = 512  # hash-max-listpack-entries, if nobody changes it
-_FEW = 128  # elements, or nodes, of a value that is read in one go
+_LISTPACK_FIELDS = 512  # the default of hash-max-listpack-entries
+_FEW = 128  # elements or nodes of a value that is read in one step
 
-# What C's `strtod` takes of a text, whatever follows it.
+# The prefix of a text that C's `strtod` parses.
 _NUMBER = re.compile(
     rb"[ \t\n\v\f\r]*([+-]?(?:\d+\.?\d*(?:e[+-]?\d+)?|\.\d+(?:e[+-]?\d+)?|inf(?:inity)?|nan))",
     re.IGNORECASE,
@@ -73,11 +73,11 @@ _Scored = dict[bytes, float]
 
 
 def read_object(feed: Feed, kind: int) -> Parsing[Any]:
-    """A value of a type.
+    """Read a value of the given type.
 
     Raises:
-        UnsupportedError: only later servers have such values.
-        RdbError: the type is unknown, or the data end too early or are damaged.
+        UnsupportedError: Only newer servers support the value.
+        RdbError: The type is unknown, or the data is truncated or corrupt.
     """
     read = _LONG.get(kind)
     if read is not None:
@@ -101,7 +101,7 @@ _FIELDS_EXPIRE = (
 
 
 def _strings(feed: Feed, each: int) -> Parsing[list[bytes]]:
-    """A count, and `each` strings for every one of them."""
+    """Read a count, then `per_item` strings for each item."""
     count = each * (yield from feed.step(read_length))
     found: list[bytes] = []
     while True:
@@ -112,7 +112,7 @@ def _strings(feed: Feed, each: int) -> Parsing[list[bytes]]:
 
 
 def _few_strings(each: int, data: bytes, at: int) -> tuple[list[bytes], int]:
-    """The same, if they have come and are few."""
+    """Parse a count and its strings if there are few and all are buffered."""
     count, at = read_length(data, at)
     if count > _FEW:
         raise Short(at, at)
@@ -172,7 +172,7 @@ def _sorted_set(score: _Score, data: bytes, at: int) -> tuple[_Scored, int]:
 def _read_scored(
     data: bytes, at: int, count: int, found: _Scored, read_score: _Score
 ) -> tuple[Short | None, int]:
-    """Add up to `count` members with their scores, as `read_strings` adds strings."""
+    """Add up to `count` members with their scores to `found`, like `read_strings`."""
     try:
         for _ in range(count):
             member, end = read_string(data, at)
@@ -200,7 +200,7 @@ def _read_double(data: bytes, at: int) -> tuple[float, int]:
 
 
 def _read_old_double(data: bytes, at: int) -> tuple[float, int]:
-    """A double of the oldest versions: a length and a text, or a code in the length's place."""
+    """Read a double in the oldest format: a length and text, or a code in place of the length."""
     length = data[at]
     at += 1
     if length >= _OLD_NAN:
@@ -213,7 +213,7 @@ def _read_old_double(data: bytes, at: int) -> tuple[float, int]:
 
 
 def _strtod(text: bytes) -> float | None:
-    """The number that a text begins with."""
+    """Return the number at the start of a text, or None."""
     found = _NUMBER.match(text)
     return None if found is None else float(found[1])
 
@@ -222,7 +222,7 @@ def _strtod(text: bytes) -> float | None:
 
 
 def _elements(unpack: _Unpack, bad: Fault, data: bytes, at: int) -> tuple[list[bytes], int]:
-    """The elements of a compact encoding."""
+    """Parse a string in a compact encoding and return its elements."""
     blob, end = read_string(data, at)
     found = unpack(blob)
     if found is None:
@@ -262,7 +262,7 @@ def _packed_sorted_set(unpack: _Unpack, bad: Fault, data: bytes, at: int) -> tup
 
 
 def _long_quicklist(feed: Feed, kind: int) -> Parsing[list[bytes]]:
-    """A list in nodes: ziplists once, listpacks and single large elements today."""
+    """Read a quicklist, whose nodes are ziplists (old) or listpacks and large plain elements."""
     nodes = yield from feed.step(read_length)
     read = _read_node if kind == Type.LIST_QUICKLIST_2 else _read_old_node
     found: list[bytes] = []
@@ -311,7 +311,7 @@ def _read_old_node(data: bytes, at: int) -> tuple[list[bytes], int]:
 
 
 def _distinct(members: list[bytes], repeated: Fault) -> dict[bytes, int]:
-    """Each member with its place; a fault if one stands there twice."""
+    """Map each member to its index; raise `fault` for a duplicate."""
     places = dict(zip(members, range(len(members)), strict=True))
     if len(places) != len(members):
         raise RdbError(repeated)
@@ -319,14 +319,14 @@ def _distinct(members: list[bytes], repeated: Fault) -> dict[bytes, int]:
 
 
 def _pairs(words: list[bytes], bad: Fault, at: int = -1) -> dict[bytes, bytes]:
-    """Fields and values in turn as a dictionary; a fault if a field is repeated, or one is left."""
+    """Build a dict from alternating fields and values; raise on a duplicate or odd count."""
     pairs = dict(zip(words[::2], words[1::2], strict=False))
     if 2 * len(pairs) != len(words):
         raise RdbError(bad, at=at)
     return pairs
 
 
-# -- the two ways ---------------------------------------------------------------------------------
+# -- parsers by type ------------------------------------------------------------------------------
 
 WHOLE: dict[int, Callable[[bytes, int], tuple[Any, int]]] = {
     Type.STRING: read_string,

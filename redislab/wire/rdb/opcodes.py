@@ -1,19 +1,19 @@
-"""The numbers of the RDB format (`src/rdb.h` of Redis 7.0), and what later servers added to them.
+"""The constants of the RDB format (`src/rdb.h` of Redis 7.0), plus those of later servers.
 
-Files are written as 7.0 writes them. Read are also those of Redis 7.2 to 8 and Valkey 8 and 9.
+Files are written in the 7.0 format. Files from Redis 7.2 to 8 and Valkey 8 and 9 can also be read.
 """
 
 from __future__ import annotations
 
 from enum import IntEnum
 
-VERSION = 10  # that is written
-NEWEST = 17  # of Redis 8
-VALKEY_VERSIONS = range(80, 82)  # Valkey 9 counts on its own; Valkey 8 writes what Redis 7.2 does
+VERSION = 10  # the version that is written
+NEWEST = 17  # Redis 8
+VALKEY_VERSIONS = range(80, 82)  # Valkey 9 has its own numbering; Valkey 8 uses Redis 7.2's
 OLDEST_WITH_CHECKSUM = 5
 MAGIC = b"REDIS"
 VALKEY_MAGIC = b"VALKEY"
-MAGICS = (MAGIC, VALKEY_MAGIC)  # what a file may begin with
+MAGICS = (MAGIC, VALKEY_MAGIC)  # the accepted file signatures
 HEADER_BYTES = 9  # the magic and the digits of the version
 CHECKSUM_BYTES = 8
 
@@ -43,7 +43,7 @@ class Type(IntEnum):
     # Later than 7.0, never written.
     SET_LISTPACK = 20
     STREAM_LISTPACKS_3 = 21
-    HASH_EXPIRING_RC = 22  # of release candidates of 7.4; and Valkey's, which has no other one
+    HASH_EXPIRING_RC = 22  # 7.4 release candidates; also Valkey's only type for this
     HASH_EXPIRING_LISTPACK_RC = 23
     HASH_EXPIRING = 24
     HASH_EXPIRING_LISTPACK = 25
@@ -52,11 +52,11 @@ class Type(IntEnum):
 
 
 class Opcode(IntEnum):
-    """What may stand in a file in the place of a value's type."""
+    """The opcodes that can appear in place of a value type."""
 
-    SLOT_INFO = 244  # later than 7.0: how many keys of a slot of a cluster follow
+    SLOT_INFO = 244  # later than 7.0: the key count of a cluster slot
     FUNCTION_2 = 245
-    FUNCTION = 246  # release candidates of 7.0 wrote it
+    FUNCTION = 246  # written by the 7.0 release candidates
     MODULE_AUX = 247
     IDLE = 248
     FREQUENCY = 249
@@ -69,21 +69,21 @@ class Opcode(IntEnum):
 
 
 ALL_TYPES = frozenset(Type)
-TYPES = frozenset(kind for kind in Type if kind <= Type.STREAM_LISTPACKS_2)  # those of 7.0
-FIRST_OPCODE = 128  # a byte from here on is no type, in whatever version
+TYPES = frozenset(kind for kind in Type if kind <= Type.STREAM_LISTPACKS_2)  # the types of 7.0
+FIRST_OPCODE = 128  # in any version, a byte from here on is not a type
 EXPIRING_HASHES = frozenset(range(Type.HASH_EXPIRING_RC, Type.HASH_EXPIRING_LISTPACK + 1))
 MODULES = frozenset({Type.MODULE, Type.MODULE_2})
 
-# A length: its first two bits, or its whole first byte, tell how it is written.
+# The first two bits of a length, or its whole first byte, give its encoding.
 LENGTH_14_BITS = 0x40
 LENGTH_32_BITS = 0x80
 LENGTH_64_BITS = 0x81
-ENCODED = 0xC0  # no length, but a string written in another way:
+ENCODED = 0xC0  # not a length, but one of these special string encodings:
 STRING_INT8, STRING_INT16, STRING_INT32, STRING_LZF = 0xC0, 0xC1, 0xC2, 0xC3
 
 # A node of a list of type LIST_QUICKLIST_2.
 NODE_PLAIN, NODE_PACKED = 1, 2
 
-MODULE_UINT = 2  # what stands before a number in a module's data
+MODULE_UINT = 2  # the opcode before a number in module data
 
-NEVER_READ = 2**64 - 1  # a group's count of entries read that is not known: -1 in 64 bits
+NEVER_READ = 2**64 - 1  # a consumer group's unknown entries-read count: -1 in 64 bits

@@ -1,9 +1,9 @@
-"""The compact encodings that older and newer versions write: listpack, ziplist, zipmap, intset.
+"""Decode the compact encodings of all Redis versions: listpack, ziplist, zipmap and intset.
 
-Each is one string that holds many short ones; each function takes one apart and checks all of it,
+Each encoding is one string that holds many short ones. The functions decode and fully validate it,
 as Redis does with `sanitize-dump-payload yes` (`src/listpack.c`, `ziplist.c`, `zipmap.c`,
-`intset.c` of Redis 7.0). They return None for a string that is damaged anywhere. Integers come back
-as their decimal digits. `packing.py` makes those that are written.
+`intset.c` of Redis 7.0), and return None if any part is corrupt. Integers are returned as decimal
+digits. `packing.py` has the encoders.
 """
 
 from __future__ import annotations
@@ -15,13 +15,13 @@ _SMALL = tuple(b"%d" % number for number in range(128))
 _END = 0xFF
 COUNT_UNKNOWN = 0xFFFF
 
-# -- listpack: total bytes (4), elements (2), then each element and how long it is, backwards ------
+# -- listpack: total bytes (4), count (2), then each element with its back length ------------------
 
 LISTPACK_HEADER = Struct("<IH")
 
 
 def listpack(data: bytes) -> list[bytes] | None:
-    """The elements of a listpack."""
+    """Return the elements of a listpack."""
     size = len(data)
     if size <= LISTPACK_HEADER.size or data[-1] != _END:
         return None
@@ -59,15 +59,15 @@ def listpack(data: bytes) -> list[bytes] | None:
 
 
 class BadError(Exception):
-    """Something is not what it must be."""
+    """An element of a listpack or ziplist is corrupt."""
 
 
 def listpack_element(data: bytes, at: int) -> tuple[bytes, int]:
-    """An element of any kind, and where what follows it begins.
+    """Return a listpack element of any encoding, and the position after it.
 
     Raises:
-        BadError: it is damaged.
-        IndexError: the data end too early.
+        CorruptElementError: The element is corrupt.
+        IndexError: The data is truncated.
     """
     first = data[at]
     if first < 0x80:
@@ -107,10 +107,10 @@ _LISTPACK_WIDTHS = {0xF1: 2, 0xF2: 3, 0xF3: 4, 0xF4: 8}
 
 
 def back_length(length: int) -> bytes:
-    """An element's length as it stands behind the element: seven bits a byte, to be read backwards.
+    """Encode the length that follows an element: seven bits per byte, to be read backward.
 
-    All bytes but the first have their highest bit set. Redis takes one byte more than it needs for
-    the last length before each limit.
+    All bytes but the first have their top bit set. For the last length below each limit, Redis uses
+    one more byte than necessary.
     """
     if length < 128:
         return bytes((length,))
@@ -122,16 +122,16 @@ def back_length(length: int) -> bytes:
 _BACK_LENGTH_LIMITS = ((1 << 14) - 1, (1 << 21) - 1, (1 << 28) - 1)
 
 
-# -- ziplist: total bytes (4), where the last element begins (4), elements (2), the elements ------
-# An element is the length of the one before it (1 byte, or 5), its own encoding and its bytes.
+# -- ziplist: total bytes (4), offset of the last element (4), count (2), the elements ---------
+# An element is the previous element's length (1 or 5 bytes), its own encoding, and its bytes.
 
 _ZIPLIST_HEADER = Struct("<IIH")
 _ZIPLIST_WIDTHS = {0xC0: 2, 0xD0: 4, 0xE0: 8, 0xF0: 3, 0xFE: 1}
-_BIG = 0xFE  # as a length of one byte, that it stands in four more
+_BIG = 0xFE  # as the first byte of a length: the real length is in the next four
 
 
 def ziplist(data: bytes) -> list[bytes] | None:
-    """The elements of a ziplist."""
+    """Return the elements of a ziplist."""
     size = len(data)
     if size <= _ZIPLIST_HEADER.size or data[-1] != _END:
         return None
@@ -192,12 +192,12 @@ def _ziplist_element(data: bytes, at: int) -> tuple[bytes, int]:
     return b"%d" % int.from_bytes(data[at + 1 : end], "little", signed=True), end
 
 
-# -- zipmap: elements (1), then a length (1 byte, or 5) and the field, and for the value as well a
-# count of bytes that are not in use behind it
+# -- zipmap: count (1), then each field and value with its length (1 or 5 bytes) ---------------
+# A value also has a count of the unused bytes that follow it.
 
 
 def zipmap(data: bytes) -> list[bytes] | None:
-    """Fields and values of a zipmap in turn."""
+    """Return the alternating fields and values of a zipmap."""
     size = len(data)
     if size < 2 or data[-1] != _END:
         return None
@@ -227,14 +227,14 @@ def zipmap(data: bytes) -> list[bytes] | None:
     return found
 
 
-# -- intset: bytes of an integer (4), how many there are (4), the integers, rising ----------------
+# -- intset: integer width (4), count (4), then the integers in ascending order -------------------
 
 _INTSET_HEADER = Struct("<II")
 _INTSET_CODES = {2: "h", 4: "i", 8: "q"}
 
 
 def intset(data: bytes) -> list[bytes] | None:
-    """The members of an intset, rising."""
+    """Return the members of an intset in ascending order."""
     if len(data) < _INTSET_HEADER.size:
         return None
     width, count = _INTSET_HEADER.unpack_from(data)

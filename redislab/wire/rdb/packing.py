@@ -1,9 +1,9 @@
-"""The compact encodings that 7.0 writes: listpack, intset, and the nodes of a list.
+"""Encode the compact formats that Redis 7.0 writes: listpack, intset and quicklist nodes.
 
-What `packed.py` takes apart is put together here (`src/listpack.c`, `intset.c`, `quicklist.c` of
-Redis 7.0). A listpack is made of elements, each encoded by one of two functions, and comes out as
-Redis makes it, byte for byte; so does an intset. How the elements of a list are spread over nodes
-depends in Redis on how they came; here it is as if all had been pushed at the tail.
+This is the inverse of `packed.py` (`src/listpack.c`, `intset.c`, `quicklist.c` of Redis 7.0). A
+listpack is built from separately encoded elements and matches Redis byte for byte, as does an
+intset. In Redis, the split of a list into nodes depends on how the elements were added; here it is
+as if all had been pushed at the tail.
 """
 
 from __future__ import annotations
@@ -16,13 +16,13 @@ from redislab.wire.rdb.packed import COUNT_UNKNOWN, LISTPACK_HEADER, back_length
 from redislab.wire.rdb.strings import WriteString, is_spelled_integer, length
 
 _INTEGER_DIGITS = 20
-_WHOLE_MAX = 2.0**62  # no score beyond is looked at whether it is a whole number (`double2ll`)
+_WHOLE_MAX = 2.0**62  # larger scores are never stored as integers (`double2ll`)
 
 # -- listpack -------------------------------------------------------------------------------------
 
 
 def integer(number: int) -> bytes:
-    """An integer of 64 bits as an element of a listpack."""
+    """Encode a 64-bit integer as a listpack element."""
     if 0 <= number < 1 << 7:
         return _SMALL[number]
     if -(1 << 12) <= number < 1 << 12:
@@ -32,7 +32,7 @@ def integer(number: int) -> bytes:
 
 
 def element(text: bytes) -> bytes:
-    """A string as an element of a listpack; as an integer where it is the digits of one."""
+    """Encode a string as a listpack element, or as an integer if it is a canonical one."""
     size = len(text)
     if size <= _INTEGER_DIGITS and is_spelled_integer(text):
         number = int(text)
@@ -46,7 +46,7 @@ def element(text: bytes) -> bytes:
 
 
 def score(number: float) -> bytes:
-    """The score of a sorted set as an element of a listpack."""
+    """Encode a sorted set score as a listpack element."""
     if -_WHOLE_MAX <= number <= _WHOLE_MAX and number == int(number):
         return integer(int(number))
     text = b"%.17g" % number
@@ -54,7 +54,7 @@ def score(number: float) -> bytes:
 
 
 def listpack_of(elements: Collection[bytes]) -> bytes:
-    """A listpack of encoded elements."""
+    """Build a listpack from encoded elements."""
     body = b"".join(elements)
     size = LISTPACK_HEADER.size + len(body) + 1
     head = LISTPACK_HEADER.pack(size, min(len(elements), COUNT_UNKNOWN))
@@ -70,7 +70,7 @@ _FIRST = {2: b"\xf1", 3: b"\xf2", 4: b"\xf3", 8: b"\xf4"}
 
 
 def intset_of(members: Iterable[bytes]) -> bytes:
-    """An intset of the digits of integers of 64 bits, one at least."""
+    """Build an intset from the decimal digits of one or more 64-bit integers."""
     numbers = sorted(map(int, members))
     least, most = numbers[0], numbers[-1]
     fits = (
@@ -86,15 +86,15 @@ def intset_of(members: Iterable[bytes]) -> bytes:
 
 
 def write_nodes(elements: Iterable[bytes], fill: int, write: WriteString) -> Iterator[bytes]:
-    """A list that is not empty, as Type.LIST_QUICKLIST_2: how many nodes there are, and each.
+    """Encode a nonempty list as Type.LIST_QUICKLIST_2: the node count, then each node.
 
-    That is known when all of them are made: until then every piece is empty.
+    The count is known only after all nodes are built, so the pieces yielded until then are empty.
 
     Args:
-        elements: of the list.
-        fill: how many elements may stand in a node; below zero, how many bytes a node may have
-            that has more than one (`list-max-listpack-size`).
-        write: writes a string.
+        elements: The list's elements.
+        fill: `list-max-listpack-size`: the maximum number of elements per node or, if negative, the
+            size limit of a node with more than one element.
+        write: The string encoder.
     """
     count_max = fill if fill >= 0 else _ANY
     bytes_max = _NODE_BYTES[min(-fill, len(_NODE_BYTES)) - 1] if fill < 0 else _SAFE_BYTES
@@ -118,7 +118,7 @@ def write_nodes(elements: Iterable[bytes], fill: int, write: WriteString) -> Ite
 
 _NODE_BYTES = (4096, 8192, 16384, 32768, 65536)
 _SAFE_BYTES = 8192
-_ESTIMATE = 8  # what an element takes beside its text, as Redis reckons before it is encoded
-_LISTPACK_BYTES = LISTPACK_HEADER.size + 1  # of one without elements
+_ESTIMATE = 8  # Redis's estimate of an element's overhead before encoding it
+_LISTPACK_BYTES = LISTPACK_HEADER.size + 1
 _ANY = 1 << 32
 _PACKED = length(NODE_PACKED)

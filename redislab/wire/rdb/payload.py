@@ -1,7 +1,7 @@
-"""What DUMP and FUNCTION DUMP answer, and RESTORE takes (`src/cluster.c`, `functions.c`, 7.0).
+"""The payloads of DUMP, FUNCTION DUMP and RESTORE (`src/cluster.c`, `functions.c`, 7.0).
 
-A payload is a value as it stands in RDB, or libraries of functions, and a footer: the version of
-RDB in two bytes and the checksum of all before in eight, little-endian both.
+A payload is an RDB-encoded value, or function libraries, followed by a footer: the RDB version in
+two bytes and the checksum of everything before it in eight, both little-endian.
 """
 
 from __future__ import annotations
@@ -20,7 +20,7 @@ from redislab.wire.rdb.strings import WriteString, read_byte, string
 
 _VERSION_BYTES, _CHECKSUM_BYTES = 2, 8
 FOOTER_BYTES = _VERSION_BYTES + _CHECKSUM_BYTES
-# The length of a string has two bits that say how long itself is, and they are 0 for a short one.
+# The top two bits of a string's length give the size of that length, and are 0 for a short one.
 _SHORT_MAX = (1 << 6) + 2 + FOOTER_BYTES
 
 _FOOTER = Struct("<HQ")
@@ -31,13 +31,13 @@ T = TypeVar("T")
 
 
 def seal(body: bytes) -> bytes:
-    """A payload: the body with its footer."""
+    """Append the version and checksum to a body to make a payload."""
     body += _OUR_VERSION
     return body + crc64(body).to_bytes(_CHECKSUM_BYTES, "little")
 
 
 def is_sound(payload: bytes) -> bool:
-    """Whether the footer is one of a version that is read here, with the right checksum."""
+    """Return whether the footer has a supported version and the correct checksum."""
     if len(payload) < FOOTER_BYTES:
         return False
     version, checksum = _FOOTER.unpack_from(payload, -FOOTER_BYTES)
@@ -46,17 +46,17 @@ def is_sound(payload: bytes) -> bool:
 
 
 def read_value(payload: bytes) -> tuple[int, Any]:
-    """The type and the value (as in `objects.py`) in a sound payload.
+    """Return the type and value (see `objects.py`) of a payload with a valid footer.
 
-    What stands behind the value is not looked at, and a value that is too long for its body reaches
-    into the footer: both as in Redis.
+    As in Redis, bytes after the value are ignored, and a value that is too long for the body
+    extends into the footer.
 
     Raises:
-        UnsupportedError: the value is one that only later servers have.
-        RdbError: the payload is damaged, or there is no value in it.
+        UnsupportedError: Only newer servers support the value.
+        RdbError: The payload is corrupt or holds no value.
     """
     if payload[0] == _STRING and payload[1] + 2 + FOOTER_BYTES == len(payload) < _SHORT_MAX:
-        return _STRING, payload[2:-FOOTER_BYTES]  # a short string, as most values are
+        return _STRING, payload[2:-FOOTER_BYTES]  # fast path for a short string
     return _run(payload, _value)
 
 
@@ -66,15 +66,16 @@ def _value(feed: Feed) -> Parsing[tuple[int, Any]]:
 
 
 def write_libraries(sources: Iterable[bytes], write: WriteString = string) -> bytes:
-    """What FUNCTION DUMP answers for libraries with these sources."""
+    """Return the FUNCTION DUMP payload for libraries with these sources."""
     return seal(b"".join([write_library(source, write) for source in sources]))
 
 
 def read_sources(payload: bytes) -> list[bytes]:
-    """The sources of the libraries in a sound payload.
+    """Return the library sources in a payload with a valid footer.
 
     Raises:
-        RdbError: it is damaged, or holds something else; the reason is FUNCTION RESTORE's error.
+        RdbError: The payload is corrupt or holds something else. The reason is FUNCTION RESTORE's
+            error.
     """
     return _run(payload, _libraries)
 
@@ -90,7 +91,7 @@ def _libraries(feed: Feed) -> Parsing[list[bytes]]:
 
 
 def _run(payload: bytes, parse: Callable[[Feed], Parsing[T]]) -> T:
-    """What a parser makes of a payload, which is all there is."""
+    """Run a parser on a complete payload and return its result."""
     feed = Feed()
     feed.data = payload
     feed.ended = True

@@ -1,8 +1,8 @@
-"""Keys that have come whole, many at a time: what decides how fast a file is read.
+"""The fast path of RDB loading, which reads many completely buffered keys in one loop.
 
-Most of a file is keys, and most keys are small and have come whole. `read_keys` reads those in one
-loop that neither waits nor calls anything for what is most common: plain strings. It stops where
-something else comes and leaves that, with all that is damaged, to the parser of `reader.py`.
+Most of a file is keys, and most keys are small and completely buffered. `read_keys` reads them in a
+loop that never waits, and makes no function calls for plain strings, the most common case. It stops
+at anything else, including corrupt data, and leaves that to the parser in `reader.py`.
 """
 
 from __future__ import annotations
@@ -21,46 +21,45 @@ from redislab.wire.rdb.strings import read_string
 _EXPIRES_MS = int(Opcode.EXPIRES_MS)
 assert not Type.STRING
 
-# When a key expires, then its type and the length of its name.
+# A key's expiry time, followed by its type and the length of its name.
 _EXPIRY = Struct("<qBB")
 
-# Reads a value that has elements, or is a string; what it returns is of no worth if its end lies
-# beyond the data.
+# Parses a string or a nonempty collection. The result is invalid if it ends beyond the data.
 Parse = Callable[[bytes, int], tuple[Any, int]]
 
 
 class Bulk(Protocol):
-    """Takes keys many at a time, with values of its own making."""
+    """A receiver of many keys at a time, which supplies its own value parsers."""
 
     @property
     def parsers(self) -> Mapping[int, Parse]:
-        """Reads a value of a type, and makes of it what is to be kept."""
+        """The parser for each type, which returns the value in the form to be stored."""
 
     def take(self, values: dict[bytes, Any], expires: dict[bytes, int]) -> bool:
-        """Take keys in their order.
+        """Add keys in order.
 
         Args:
-            values: by key.
-            expires: when some of them expire, in milliseconds since the epoch.
+            values: The values by key.
+            expires: The expiry times of the keys that have one, in milliseconds since the epoch.
 
         Returns:
-            False if none was taken, because they have to be told one by one.
+            False if no key was added because they must be delivered one by one.
         """
 
 
 def read_keys(
     data: bytes, at: int, parsers: Mapping[int, Parse]
 ) -> tuple[dict[bytes, Any], dict[bytes, int], int]:
-    """The keys that stand one behind the other.
+    """Read consecutive keys for as long as the fast path applies.
 
     Args:
-        data: bytes of a file, whose end may be anywhere.
-        at: where to begin.
-        parsers: for a value of a type; raises `Short` for one without elements.
+        data: Part of a file, which may end anywhere.
+        at: The start position.
+        parsers: The parser for each type. It must raise `NeedData` for an empty collection.
 
     Returns:
-        The values by key; when keys expire, in milliseconds since the epoch; where the last one
-        ends. No key is there twice.
+        The values by key, the expiry times in milliseconds since the epoch, and the end position of
+            the last key. Reading stops at a duplicate key.
     """
     values: dict[bytes, Any] = {}
     expires: dict[bytes, int] = {}
@@ -77,7 +76,7 @@ def read_keys(
             else:
                 length = data[end + 1]
                 begin = end + 2
-            if length < LENGTH_14_BITS:  # no other way to write a key is as common
+            if length < LENGTH_14_BITS:  # by far the most common key encoding
                 end = begin + length
                 key = data[begin:end]
             else:

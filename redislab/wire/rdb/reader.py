@@ -1,8 +1,9 @@
-"""Reading a whole RDB file, piece by piece (`rdbLoadRio` in `src/rdb.c` of Redis 7.0).
+"""Read a whole RDB file incrementally (`rdbLoadRio` in `src/rdb.c` of Redis 7.0).
 
-A file is a header with the version, then opcodes and keys in any order, and, behind the opcode that
-ends it, the checksum of all before. What is read is told to a `Sink` at once, so that neither the
-file nor its data stand in memory twice; how much is read in one go is decided by how much is fed.
+A file is a header with the version, then opcodes and keys in any order, then the end opcode and the
+checksum of everything before it. Each item goes to a `Sink` as soon as it is read, so neither the
+file nor its data is held in memory twice. The caller controls the work per step by how much it
+feeds.
 """
 
 from __future__ import annotations
@@ -47,10 +48,10 @@ from redislab.wire.rdb.strings import read_byte, read_fixed, read_length, read_s
 
 
 class Sink(Protocol):
-    """Who is told what stands in a file, in its order; by raising RdbError it ends the reading."""
+    """The receiver of a file's contents, in file order. It may raise RdbError to stop the load."""
 
     def select(self, database: int) -> None:
-        """The keys that follow belong to this database."""
+        """Select the database for the keys that follow."""
 
     def key(
         self,
@@ -61,40 +62,40 @@ class Sink(Protocol):
         idle_s: int | None = None,
         frequency: int | None = None,
     ) -> None:
-        """A key with its value.
+        """Receive a key and its value.
 
         Args:
-            key: the key.
-            kind: the type of its value, which tells how that was encoded.
-            value: the value, as in `objects.py`.
-            expires_ms: when it expires, in milliseconds since the epoch.
-            idle_s: for how many seconds it was not used.
-            frequency: how often it was used, on a scale from 0 to 255.
+            key: The key.
+            kind: The value's RDB type, which identifies its encoding.
+            value: The value, as described in `objects.py`.
+            expires_ms: The expiry time in milliseconds since the epoch.
+            idle_s: The LRU idle time in seconds.
+            frequency: The LFU counter, from 0 to 255.
         """
 
     def empty(self, key: bytes) -> None:
-        """A key whose value has no elements: Redis skips it."""
+        """Receive a key whose collection is empty, which Redis skips."""
 
     def aux(self, name: bytes, value: bytes) -> None:
-        """A fact about the file, or about the node that wrote it."""
+        """Receive an AUX field: metadata about the file or the node that wrote it."""
 
     def resize(self, keys: int, expiring: int) -> None:
-        """How many keys the database has, and how many of them expire."""
+        """Receive the database's number of keys, and the number of keys with an expiry."""
 
     def library(self, source: bytes) -> str | None:
-        """The source of a library of functions; returns why it does not load, or None."""
+        """Receive a function library's source; return the reason if it fails to load."""
 
 
 class Progress:
-    """How far a reader is, as the checker of files tells it.
+    """A reader's progress, as `redis-check-rdb` reports it.
 
     Attributes:
-        doing: what it reads.
-        key: the key whose value it reads, or None.
-        kind: the type of that value; 0 before the first key, -1 behind a key.
-        keys: how many keys it has read.
-        expiring: how many of them expire.
-        told: what it met, with its offset.
+        doing: The current parsing stage.
+        key: The key whose value is being read, or None.
+        kind: That value's type; 0 before the first key and -1 after a key.
+        keys: The number of keys read.
+        expiring: The number of those keys that have an expiry.
+        messages: The checker's informational lines, each with its offset.
     """
 
     def __init__(self) -> None:
@@ -107,18 +108,18 @@ class Progress:
 
 
 class RdbReader:
-    """Reads a file.
+    """An incremental reader for an RDB file.
 
     Args:
-        sink: who is told.
-        checksum: whether to verify the checksum (`rdbchecksum`).
-        databases: how many databases there are, or None to take any number.
-        bulk: takes what keys it can many at a time, which is quicker than to tell the sink of each.
+        sink: The receiver of the file's contents.
+        checksum: Whether to verify the checksum (`rdbchecksum`).
+        databases: The number of databases, or None to accept any.
+        bulk: Receives keys in batches where possible, which is faster than one call per key.
 
     Attributes:
-        done: the end was read.
-        version: the format's version, once it is known.
-        unchecked: the file was written without checksum.
+        done: Whether the end of the file has been read.
+        version: The RDB version, once it is known.
+        unchecked: Whether the file was written without a checksum.
     """
 
     def __init__(
@@ -136,35 +137,35 @@ class RdbReader:
         self._sink = sink
         self._databases = databases
         self._bulk = bulk
-        self._one_by_one_to = 0  # up to which offset `bulk` is not asked again
+        self._one_by_one_to = 0  # `bulk` is not tried again before this offset
         self._feed = Feed(checksum=checksum)
         self._parsing = self._file()
         next(self._parsing)
 
     @property
     def offset(self) -> int:
-        """How many bytes were read."""
+        """The number of bytes read."""
         return self._feed.offset
 
     @property
     def rest(self) -> bytes:
-        """What came after the end of the file: the tail of an append-only file."""
+        """The bytes after the end of the RDB data, such as the tail of an append-only file."""
         return self._feed.rest()
 
     def feed(self, data: bytes) -> None:
-        """Read some more bytes.
+        """Parse more bytes.
 
         Raises:
-            RdbError: they are damaged. Nothing can be read after that.
+            RdbError: The data is corrupt. The reader is unusable afterward.
         """
         if self._feed.add(data) and not self.done:
             self._advance()
 
     def finish(self) -> None:
-        """No more bytes will come.
+        """Signal the end of the input.
 
         Raises:
-            RdbError: the file is not at its end.
+            RdbError: The file is truncated.
         """
         self._feed.ended = True
         if not self.done:
@@ -207,7 +208,7 @@ class RdbReader:
                 case Opcode.END:
                     break
                 case Opcode.SLOT_INFO if self.version > VERSION:
-                    for _ in range(3):  # the slot, its keys, and those that expire
+                    for _ in range(3):  # the slot, its key count, and its count of expiring keys
                         yield from feed.step(read_length)
                 case _ if opcode >= Opcode.FUNCTION_2:
                     yield from self._read_other(opcode)
@@ -218,10 +219,10 @@ class RdbReader:
             yield from self._check()
 
     def _read_whole_keys(self, bulk: Bulk) -> None:
-        """Read keys as long as nothing else comes and they have come whole.
+        """Read consecutive, completely buffered keys on the fast path.
 
-        That goes without waiting, and most keys are read here; `_read_key` has the others, and
-        those that are damaged.
+        This never waits and handles most keys. `_read_key` handles the rest, including corrupt
+        ones.
         """
         feed, progress = self._feed, self.progress
         if feed.offset < self._one_by_one_to:
@@ -263,7 +264,7 @@ class RdbReader:
             self._sink.empty(key)
 
     def _read_other(self, opcode: int) -> Parsing[None]:
-        """What is neither a key nor belongs to the next one."""
+        """Read an item that is neither a key nor an attribute of the next key."""
         feed, progress, sink = self._feed, self.progress, self._sink
         if opcode == Opcode.SELECT_DB:
             progress.doing = "read-len"
@@ -300,7 +301,7 @@ class RdbReader:
                 raise bad_library(problem)
 
     def _check(self) -> Parsing[None]:
-        """Compare the checksum of what was read with the one that stands in the file."""
+        """Compare the computed checksum with the one stored in the file."""
         computed = self._feed.checksum()
         self.progress.doing = "check-sum"
         found = yield from self._feed.step(_read_checksum)
@@ -314,10 +315,10 @@ def _read_header(data: bytes, at: int) -> tuple[bytes, int]:
 
 
 def _version(header: bytes) -> int:
-    """The version in a header.
+    """Return the RDB version in a header.
 
     Raises:
-        RdbError: it is no header, or of a version that is not read.
+        RdbError: The signature is wrong or the version is unsupported.
     """
     is_valkey = header.startswith(VALKEY_MAGIC)
     if not is_valkey and not header.startswith(MAGIC):

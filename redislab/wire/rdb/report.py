@@ -1,7 +1,7 @@
-"""What Redis says of a file that it loads or refuses (`src/rdb.c`, `redis-check-rdb.c`, 7.0).
+"""Redis's log messages about an RDB file (`src/rdb.c` and `redis-check-rdb.c` of 7.0).
 
-On most faults a server logs what it found, runs its checker on the file, whose report goes to the
-standard output, and exits; `checker_report` makes the same report.
+On most errors a server logs the problem, runs its checker on the file, which reports to standard
+output, and exits. `checker_report` produces the same report.
 """
 
 from __future__ import annotations
@@ -23,12 +23,12 @@ TERMINATING = "Terminating server after rdb file reading failure."
 
 
 def fault_lines(error: RdbError, loaded: int = 0) -> list[str]:
-    """The lines that a server logs as warnings when it finds a fault.
+    """Return the warnings that a server logs for an RDB error.
 
     Args:
-        error: the fault.
-        loaded: how many bytes had been loaded when the server last looked (`loading_loaded_bytes`);
-            it looks every `loading-process-events-interval-bytes`.
+        error: The error.
+        loaded: The bytes loaded at the last progress update (`loading_loaded_bytes`), which happens
+            every `loading-process-events-interval-bytes`.
     """
     before = error.before.splitlines()
     if error.ending is not Ending.CHECKED:
@@ -37,18 +37,18 @@ def fault_lines(error: RdbError, loaded: int = 0) -> list[str]:
 
 
 def internal_error(error: RdbError, loaded: int = 0) -> str:
-    """A fault with its line of `rdb.c`, as Redis logs it."""
+    """Format an error with its `rdb.c` line number, as Redis logs it."""
     place = f"reading offset {loaded}, function at rdb.c:{error.line}"
     return f"Internal error in RDB {place} -> {error.reason}"
 
 
 def aux_line(name: bytes, value: bytes, now_s: int) -> str | None:
-    """The line that a server logs as a notice when it reads a fact about the file.
+    """Return the notice that a server logs for an AUX field, or None.
 
     Args:
-        name: the fact.
-        value: its value.
-        now_s: the time, in seconds since the epoch.
+        name: The field's name.
+        value: The field's value.
+        now_s: The current time in seconds since the epoch.
     """
     if name.startswith(b"%"):
         return f"RDB '{shown(name)}': {shown(value)}"
@@ -70,20 +70,20 @@ def aux_line(name: bytes, value: bytes, now_s: int) -> str | None:
 
 
 def leading_integer(text: bytes) -> int:
-    """The integer that a text begins with, or 0 (C's `strtoll`)."""
+    """Return the integer at the start of a text, or 0 (C's `strtoll`)."""
     return strtoll(text)
 
 
 def checker_report(
     name: str, reader: RdbReader, error: RdbError | None, expired: int = 0
 ) -> list[str]:
-    """What `redis-check-rdb` prints of a file, line by line.
+    """Return the lines that `redis-check-rdb` prints for a file.
 
     Args:
-        name: the file's.
-        reader: has read it, to its end or to the fault.
-        error: the fault, or None.
-        expired: how many of the keys had expired.
+        name: The file name.
+        reader: The reader that read the file up to its end or the error.
+        error: The error, or None.
+        expired: The number of keys that had already expired.
     """
     progress = reader.progress
     lines = [f"[offset 0] Checking RDB file {name}"]

@@ -1,8 +1,8 @@
-"""A stream in RDB, read and written (the stream parts of `src/rdb.c` and `t_stream.c`, Redis 7.0).
+"""Read and write streams in RDB (the stream parts of `src/rdb.c` and `t_stream.c`, Redis 7.0).
 
-The entries stand in nodes. A node is a listpack under the id of its first entry, the master entry,
-and everything in it is told relative to that one: ids as differences, field names only where they
-differ (modulo 2**64, so that a difference fits). The elements of the listpack, one after the other:
+Entries are stored in nodes. A node is a listpack keyed by the ID of its first entry, the master
+entry, and its contents are relative to that entry: IDs are differences (modulo 2**64, so that they
+fit), and field names appear only where they differ. The listpack's elements are:
 
 ```text
 count, deleted, number of fields, field ..., 0                      the master entry
@@ -10,14 +10,14 @@ flags, ms difference, sequence difference,                          each entry
     [number of fields, field, value ...] or [value ...], elements so far
 ```
 
-An entry with the flag 1 is deleted; one with the flag 2 has the fields of the master entry. Behind
-the nodes come the facts of the stream (type 19 has more of them than type 15) and its consumer
-groups, each with the entries that are pending, of the group and by consumer.
+Flag 1 marks a deleted entry, and flag 2 an entry with the master entry's fields. The nodes are
+followed by the stream's metadata (type 19 has more than type 15) and its consumer groups, each with
+its pending entries, both for the group and per consumer.
 
-Later servers tell more, which is read and let go of, for 7.0 has no place for it: type 21 when a
-consumer was last given something, type 26 which messages of producers have been added already
-(`XADD ... IDMP`). Type 27 tells which pending entries belong to no consumer, because they were
-handed back (`XNACK`); a stream that has any of those is refused.
+Later servers store more, which is read and discarded because 7.0 cannot represent it: type 21 has a
+consumer's last active time, and type 26 the producer messages already added (`XADD ... IDMP`). Type
+27 lists the pending entries that have no consumer because they were released (`XNACK`); a stream
+with such entries is rejected.
 """
 
 from __future__ import annotations
@@ -41,7 +41,7 @@ from redislab.wire.rdb.strings import (
 )
 
 Id = tuple[int, int]  # milliseconds and sequence number
-Entry = tuple[Id, list[bytes]]  # an id, and fields and values in turn
+Entry = tuple[Id, list[bytes]]  # an ID, and alternating fields and values
 
 _DELETED, _SAME_FIELDS = 1, 2
 _ID = Struct(">QQ")
@@ -55,12 +55,12 @@ class NodeData:
     """One node of a stream.
 
     Attributes:
-        master: the id of the master entry, which may have been deleted.
-        fields: its field names.
-        entries: those that were not deleted, by id.
-        gone: those that were, by id, for they still take space.
-        last: the id of the last entry of the node, deleted or not.
-        size: bytes of the listpack.
+        master: The ID of the master entry, which may have been deleted.
+        fields: The master entry's field names.
+        entries: The live entries, sorted by ID.
+        deleted: The deleted entries, sorted by ID, which still take up space.
+        last: The ID of the node's last entry, deleted or not.
+        size: The size of the listpack in bytes.
     """
 
     master: Id
@@ -73,7 +73,7 @@ class NodeData:
 
 @dataclass(slots=True)
 class ConsumerData:
-    """A consumer of a group, and the ids of what it has not acknowledged."""
+    """A consumer of a group, with the IDs of its unacknowledged entries."""
 
     name: bytes
     seen_ms: int
@@ -85,11 +85,12 @@ class GroupData:
     """A consumer group.
 
     Attributes:
-        name: what it is called.
-        last: the last id that it has delivered.
-        entries_read: how many entries it has read, or None if that is not known.
-        pending: what was delivered and not acknowledged: when, in milliseconds, and how often.
-        consumers: who has what of that.
+        name: The group's name.
+        last: The last delivered ID.
+        entries_read: The number of entries read, or None if unknown.
+        pending: For each unacknowledged ID, the delivery time in milliseconds and the delivery
+            count.
+        consumers: The consumers, which own the pending entries.
     """
 
     name: bytes
@@ -101,7 +102,7 @@ class GroupData:
 
 @dataclass(slots=True)
 class StreamData:
-    """A stream, as far as it stands in RDB; `length` is how many entries it says to have."""
+    """A stream as stored in RDB. `length` is the declared number of entries."""
 
     nodes: list[NodeData]
     length: int
@@ -116,11 +117,11 @@ class StreamData:
 
 
 def read_stream(feed: Feed, kind: int) -> Parsing[StreamData]:
-    """A stream of any type.
+    """Read a stream in any of its RDB types.
 
     Raises:
-        UnsupportedError: a group has pending entries that belong to no consumer.
-        RdbError: the data end too early, or are damaged.
+        UnsupportedError: A group has pending entries without a consumer.
+        RdbError: The data is truncated or corrupt.
     """
     nodes = yield from _read_nodes(feed)
     cut = faults.STREAM_FACTS_CUT
@@ -144,7 +145,7 @@ def read_stream(feed: Feed, kind: int) -> Parsing[StreamData]:
 
 
 def _skip_producers(feed: Feed) -> Parsing[None]:
-    """How long messages of producers are remembered, which they are, and two counters."""
+    """Skip the idempotency data: retention settings, producers' messages and two counters."""
     for _ in range(2):
         yield from feed.step(read_length)
     producers = yield from feed.step(read_length)
@@ -180,7 +181,7 @@ def _read_nodes(feed: Feed) -> Parsing[list[NodeData]]:
 
 
 def _read_node(master: Id, elements: list[bytes]) -> NodeData | None:
-    """The entries in the elements of a listpack; None if they make no sense."""
+    """Decode a node from the elements of its listpack; return None if they are invalid."""
     try:
         present, deleted, width = int(elements[0]), int(elements[1]), int(elements[2])
         fields = elements[3 : 3 + width]
@@ -219,7 +220,7 @@ def _read_node(master: Id, elements: list[bytes]) -> NodeData | None:
 
 
 def _is_next(node: NodeData, entry: Id) -> bool:
-    """Whether an id can follow the last one of a node; the master entry is its own predecessor."""
+    """Return whether an ID may come next in a node. The first entry may equal the master ID."""
     is_first = not node.entries and not node.gone and entry == node.master
     return is_first or entry > node.last
 
@@ -251,7 +252,7 @@ def _fixed_time(data: bytes, at: int) -> tuple[bytes, int]:
 
 
 def _read_group(feed: Feed, kind: int, names: set[bytes]) -> Parsing[GroupData]:
-    """A group, whose name must be none of those before."""
+    """Read a consumer group, whose name must not be in `names` yet."""
     name = yield from feed.step(read_string, faults.GROUP_NAME_CUT)
     last = yield from _read_id(feed, faults.GROUP_ID_CUT)
     read = None
@@ -291,7 +292,7 @@ _HANDED_BACK = (
 def _read_consumer(
     feed: Feed, kind: int, group: GroupData, free: set[Id], names: set[bytes]
 ) -> Parsing[ConsumerData]:
-    """A consumer; what it has to acknowledge is taken from what is `free` of the group's."""
+    """Read a consumer, and remove its pending IDs from the group's `unclaimed` set."""
     name = yield from feed.step(read_string, faults.CONSUMER_NAME_CUT)
     if name in names:
         raise RdbError(faults.DUPLICATE_CONSUMER)
@@ -318,13 +319,13 @@ def _read_consumer(
 def write_stream(
     stream: StreamData, nodes: Iterable[NodeData], count: int, write: WriteString = string
 ) -> Iterator[bytes]:
-    """A stream as type 19, in pieces.
+    """Encode a stream as type 19, in pieces.
 
     Args:
-        stream: its facts and groups; its own nodes are not looked at.
-        nodes: its nodes, which may be made one by one.
-        count: how many there are.
-        write: writes a string.
+        stream: The metadata and groups. Its own `nodes` are ignored.
+        nodes: The nodes, which may be generated lazily.
+        count: The number of nodes.
+        write: The string encoder.
     """
     yield length(count)
     for node in nodes:
@@ -338,7 +339,7 @@ def write_stream(
 
 
 def write_node(node: NodeData) -> bytes:
-    """The listpack of a node."""
+    """Encode a node as a listpack."""
     fields = node.fields
     out = [integer(number) for number in (len(node.entries), len(node.gone), len(fields))]
     out += map(element, fields)
@@ -366,7 +367,7 @@ def write_node(node: NodeData) -> bytes:
 
 
 def _difference(number: int, of: int) -> int:
-    """One unsigned integer less another, as the signed integer of 64 bits that C makes of it."""
+    """Subtract unsigned integers and wrap the result to a signed 64-bit integer, as C does."""
     return (number - of + _INT64_MAX + 1) % _ID_PARTS - _INT64_MAX - 1
 
 

@@ -1,8 +1,9 @@
-"""Lengths and strings, read and written (`rdbLoadLen`, `rdbSaveRawString` in `src/rdb.c`, 7.0).
+"""Read and write RDB lengths and strings (`rdbLoadLen`, `rdbSaveRawString` in `src/rdb.c`).
 
-A length takes 1, 2, 5 or 9 bytes. A string is a length and that many bytes; or, told by the first
-byte, an integer of 8, 16 or 32 bits whose decimal digits are meant, or a string compressed with
-LZF. What reads returns what it found and where that ends, as `feed.py` has it.
+A length takes 1, 2, 5 or 9 bytes. A string is a length followed by that many bytes. Alternatively,
+its first byte marks it as an 8, 16 or 32-bit integer that stands for its decimal digits, or as an
+LZF-compressed string. The readers return a value and its end position, as described in `feed.py`.
+Follows Redis 7.0.
 """
 
 from __future__ import annotations
@@ -32,9 +33,9 @@ _INTEGER_8 = Struct("<Bb")
 _INTEGER_16 = Struct("<Bh")
 _INTEGER_32 = Struct("<Bi")
 
-# The longest text that can be an integer of 32 bits, and the digits it ends with.
+# The length of the longest text that can be a 32-bit integer.
 _INTEGER_TEXT_BYTES = 11
-_TOO_SHORT = 20  # bytes of a string that Redis does not try to compress
+_TOO_SHORT = 20  # Redis does not try to compress strings up to this length
 _ZERO = ord("0")
 
 
@@ -42,7 +43,7 @@ _ZERO = ord("0")
 
 
 def read_fixed(data: bytes, at: int, count: int) -> tuple[bytes, int]:
-    """A number of bytes as they are."""
+    """Read `count` raw bytes."""
     end = at + count
     found = data[at:end]
     if len(found) < count:
@@ -51,12 +52,12 @@ def read_fixed(data: bytes, at: int, count: int) -> tuple[bytes, int]:
 
 
 def read_byte(data: bytes, at: int) -> tuple[int, int]:
-    """One byte, as a number."""
+    """Read one byte as an integer."""
     return data[at], at + 1
 
 
 def read_length(data: bytes, at: int) -> tuple[int, int]:
-    """A length; one that announces a string written in another way counts as its last six bits."""
+    """Read a length. For a special string encoding, return the first byte's low six bits."""
     first = data[at]
     at += 1
     if first < LENGTH_14_BITS:
@@ -72,7 +73,7 @@ def read_length(data: bytes, at: int) -> tuple[int, int]:
 
 
 def read_string(data: bytes, at: int) -> tuple[bytes, int]:
-    """A string, however it is written."""
+    """Read a string in any encoding."""
     first = data[at]
     if first < LENGTH_14_BITS:
         at += 1
@@ -91,10 +92,10 @@ def read_string(data: bytes, at: int) -> tuple[bytes, int]:
 
 
 def read_strings(data: bytes, at: int, count: int, found: list[bytes]) -> tuple[Short | None, int]:
-    """Add up to `count` strings to a list.
+    """Append up to `count` strings to `found`.
 
     Returns:
-        Why there are fewer, or None if there are not; and where the last one ends.
+        A `NeedData` if the data ran out, otherwise None; and the end position of the last string.
     """
     size = len(data)
     add = found.append
@@ -154,11 +155,11 @@ def _read_encoded(data: bytes, at: int, first: int) -> tuple[bytes, int]:
 # -- writing ------------------------------------------------------------------------------------
 
 WriteString = Callable[[bytes], bytes]
-Compress = Callable[[bytes], bytes | None]  # None where that saves less than four bytes
+Compress = Callable[[bytes], bytes | None]  # returns None if it saves fewer than four bytes
 
 
 def length(number: int) -> bytes:
-    """A length, or any number below 2**64."""
+    """Encode a length, or any number below 2**64."""
     if number < 1 << 6:
         return _SHORT_LENGTHS[number]
     if number < 1 << 14:
@@ -169,7 +170,7 @@ def length(number: int) -> bytes:
 
 
 def string(text: bytes) -> bytes:
-    """A string: as an integer where it is one of 32 bits at most, else as it is."""
+    """Encode a string: as an integer if it is one of at most 32 bits, otherwise raw."""
     size = len(text)
     if size <= _INTEGER_TEXT_BYTES and is_spelled_integer(text):
         number = int(text)
@@ -182,10 +183,10 @@ def string(text: bytes) -> bytes:
 
 @lru_cache(maxsize=4)
 def writing(compress: Compress | None) -> WriteString:
-    """What writes a string: with something that compresses a longer one where it makes it shorter.
+    """Return a string encoder that compresses longer strings if that makes them shorter.
 
     Args:
-        compress: as `lzf.compress`, or nothing.
+        compress: A function like `lzf.compress`, or None for no compression.
     """
     if compress is None:
         return string
@@ -202,10 +203,11 @@ def writing(compress: Compress | None) -> WriteString:
 
 
 def long_string(text: bytes, compress: Compress | None) -> Iterator[bytes]:
-    """A string of at least `LONG` bytes in pieces, each of which takes a millisecond or so.
+    """Encode a string of at least `LONG_STRING_BYTES` in pieces of about a millisecond each.
 
-    It is compressed block by block, as if each were a string of its own, which reads as one; not at
-    all if one of them does not become shorter. Pieces are empty while that goes on.
+    Each block is compressed separately, and the concatenation decompresses as one string. If any
+    block does not shrink, the string is written uncompressed. The pieces yielded during compression
+    are empty.
     """
     size = len(text)
     starts = range(0, size - LONG + 1, LONG)
@@ -232,14 +234,14 @@ LONG = 1 << 18
 
 
 def is_spelled_integer(text: bytes) -> bool:
-    """Whether a text is how an integer is spelled, and not in another way, such as `01` or `-0`."""
+    """Return whether a text is an integer in canonical form, unlike `01` or `-0`."""
     if text.isdigit():
         return text[0] != _ZERO or len(text) == 1
     return text[:1] == b"-" and text[1:].isdigit() and text[1] != _ZERO
 
 
 def _integer(number: int) -> bytes:
-    """A string that is the digits of an integer of 32 bits."""
+    """Encode a 32-bit integer as an integer-encoded string."""
     if -(1 << 7) <= number < 1 << 7:
         return _INTEGER_8.pack(STRING_INT8, number)
     if -(1 << 15) <= number < 1 << 15:

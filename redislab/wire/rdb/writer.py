@@ -1,9 +1,9 @@
-"""Writing values and whole files (`rdbSaveRio`, `rdbSaveObject` in `src/rdb.c` of Redis 7.0).
+"""Write RDB values and files (`rdbSaveRio`, `rdbSaveObject` in `src/rdb.c` of Redis 7.0).
 
-A small value is written in its compact encoding (`packing.py`), a large one element by element in a
-plain type; a stream has but one form (`streams.py`). Everything comes out in pieces, of a value as
-well, so that a large one can be written a little at a time; `in_chunks` joins them and ends the
-file with its checksum. An empty piece says that some work was done of which nothing is seen yet.
+A small value is written in its compact encoding (`packing.py`) and a large one element by element;
+a stream has only one form (`streams.py`). All output is yielded in pieces, even within a value, so
+that a large value can be written incrementally. `in_chunks` joins the pieces and ends the file with
+its checksum. An empty piece means that work was done without producing output yet.
 """
 
 from __future__ import annotations
@@ -16,8 +16,8 @@ from redislab.wire.rdb.crc64 import crc64
 from redislab.wire.rdb.opcodes import CHECKSUM_BYTES, MAGIC, VERSION, Opcode
 from redislab.wire.rdb.strings import WriteString, length, string
 
-CHUNK_BYTES = 1 << 13  # some hundred small keys: a millisecond or two
-_SLICE = 128  # elements that are written in one piece
+CHUNK_BYTES = 1 << 13  # a few hundred small keys, or a millisecond or two of work
+_SLICE = 128
 
 _SCORE = Struct("<d")
 _EXPIRES = Struct("<Bq")
@@ -27,7 +27,7 @@ _END = bytes((Opcode.END,))
 
 
 def write_elements(elements: Collection[bytes], write: WriteString = string) -> Iterator[bytes]:
-    """A set as Type.SET, or a list as Type.LIST; `write` writes a string."""
+    """Encode a set as Type.SET or a list as Type.LIST, using the string encoder `write`."""
     yield length(len(elements))
     rest = iter(elements)
     while piece := b"".join([write(element) for element in islice(rest, _SLICE)]):
@@ -37,7 +37,7 @@ def write_elements(elements: Collection[bytes], write: WriteString = string) -> 
 def write_pairs(
     pairs: Collection[tuple[bytes, bytes]], write: WriteString = string
 ) -> Iterator[bytes]:
-    """The fields and values of a hash, as Type.HASH."""
+    """Encode the fields and values of a hash as Type.HASH."""
     yield length(len(pairs))
     rest = iter(pairs)
     while piece := b"".join([write(text) for pair in islice(rest, _SLICE) for text in pair]):
@@ -47,13 +47,13 @@ def write_pairs(
 def write_scores(
     order: Sequence[tuple[float, bytes]], write: WriteString = string
 ) -> Iterator[bytes]:
-    """The scores and members of a sorted set, as Type.ZSET_2.
+    """Encode the members and scores of a sorted set as Type.ZSET_2.
 
-    The greatest comes first: Redis puts them together faster so.
+    The highest score comes first, because Redis loads that order faster.
 
     Args:
-        order: the pairs in rising order.
-        write: writes a string.
+        order: The (score, member) pairs in ascending order.
+        write: The string encoder.
     """
     yield length(len(order))
     rest = reversed(order)
@@ -70,7 +70,7 @@ def key_head(
     frequency: int | None,
     write: WriteString = string,
 ) -> bytes:
-    """What stands before a value: the attributes of its key, its type, the key."""
+    """Encode what precedes a value: the key's attributes, the type and the key."""
     head = b""
     if expires_ms is not None:
         head = _EXPIRES.pack(Opcode.EXPIRES_MS, expires_ms)
@@ -85,17 +85,17 @@ def key_head(
 
 
 def header() -> bytes:
-    """What a file begins with."""
+    """Return the file header."""
     return b"%b%04d" % (MAGIC, VERSION)
 
 
 def aux(name: bytes, value: bytes, write: WriteString = string) -> bytes:
-    """A fact about the file."""
+    """Encode an AUX metadata field."""
     return bytes((Opcode.AUX,)) + write(name) + write(value)
 
 
 def database_head(number: int, keys: int, expiring: int) -> bytes:
-    """What stands before the keys of a database: its number, and how many they are."""
+    """Encode what precedes a database's keys: its number and its key counts."""
     return b"%c%b%c%b%b" % (
         Opcode.SELECT_DB,
         length(number),
@@ -106,13 +106,14 @@ def database_head(number: int, keys: int, expiring: int) -> bytes:
 
 
 def in_chunks(pieces: Iterable[bytes], *, checksum: bool = True) -> Iterator[bytes]:
-    """A file in chunks of about `CHUNK_BYTES`, its end and checksum among them.
+    """Yield a file in chunks of about `CHUNK_BYTES`, including the end opcode and checksum.
 
-    Where a piece is empty the chunk ends, and may be as empty: each takes a millisecond or two.
+    An empty piece ends the chunk, which may be empty too, so that each chunk takes only a
+    millisecond or two.
 
     Args:
-        pieces: everything before the end, the header first.
-        checksum: write the checksum, not zeros in its place (`rdbchecksum`).
+        pieces: Everything before the end opcode, starting with the header.
+        checksum: Whether to write the checksum instead of zeros (`rdbchecksum`).
     """
     before = size = 0
     parts: list[bytes] = []

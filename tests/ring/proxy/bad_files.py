@@ -1,4 +1,4 @@
-"""Configuration files that are refused, one for each way of being wrong, by a name."""
+"""Invalid nutcracker.yml files by name, one for each kind of error."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ alpha:
 
 
 def _with(directive: str) -> str:
-    """The good file with one line more."""
+    """Return the valid config with one extra line."""
     return GOOD.replace("  servers:", f"  {directive}\n  servers:")
 
 
@@ -32,7 +32,7 @@ def _server(text: str) -> str:
 
 
 BAD = {
-    # YAML that is none.
+    # Invalid YAML.
     "a tab": "alpha:\n\tlisten: 127.0.0.1:22121\n",
     "a quote that stays open": 'alpha:\n  hash_tag: "{}\n',
     "a mapping that ends too early": "alpha:\n  listen: a\n beta: c\n",
@@ -104,7 +104,7 @@ BAD = {
     "a server on port 65536": _server("127.0.0.1:65536:1"),
     "a server on a word": _server("127.0.0.1:redis:1"),
     "a path without weight": _server("/tmp/redis.sock"),
-    # What does not fit together.
+    # Missing or conflicting values.
     "no listen": "alpha:\n  redis: true\n  servers:\n   - 127.0.0.1:7601:1\n",
     "no server_connections": _with("server_connections: 0"),
     "a password for memcached": GOOD.replace("redis: true", "redis_auth: a"),

@@ -1,7 +1,7 @@
-"""Two proxies with the same configuration before the same servers: the real nutcracker, and ours.
+"""Run real nutcracker and our proxy with the same configuration and the same servers.
 
-Ours runs on the test's own loop. What a client sends and gets are bytes, so that nothing stands
-between a test and the wire.
+Our proxy runs on the test's own event loop. Clients send and receive raw bytes, so that no library
+stands between a test and the wire.
 """
 
 from __future__ import annotations
@@ -25,20 +25,20 @@ from tests.servers import HOST
 
 START_TIMEOUT_S = 30.0 * PATIENCE
 REPLY_TIMEOUT_S = 10.0 * PATIENCE
-# After so long without a byte nothing more is coming.
+# After this long without a byte, assume that nothing more is coming.
 SILENCE_S = 0.15
 HANGS_UP = math.inf
 
 
 @dataclass(frozen=True)
 class Proxy:
-    """A proxy that runs.
+    """A running proxy.
 
     Attributes:
         name: "nutcracker" or "ours".
-        port: of its one pool.
-        stats_port: of its stats.
-        node: ours; None for the real one.
+        port: The port of its only pool.
+        stats_port: The stats port.
+        node: Our proxy's node, or None for real nutcracker.
     """
 
     name: str
@@ -48,15 +48,15 @@ class Proxy:
 
 
 def request(*words: bytes) -> bytes:
-    """A request as clients send it."""
+    """Encode a request as a RESP array."""
     return b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%b\r\n" % (len(w), w) for w in words)
 
 
 def configuration(port: int, servers: Sequence[int | str], more: str = "") -> str:
-    """A file with one pool; `more` are directives, one a line.
+    """Return a config file with one pool and the extra `directives`, one per line.
 
-    The servers, on ports of this host or at an address, have names, so that a key's does not depend
-    on ports.
+    Servers are given as local ports or as addresses. They get names, so that key placement does not
+    depend on their ports.
     """
     lines = [f"listen: {HOST}:{port}", "redis: true", *more.splitlines(), "servers:"]
     for at, server in enumerate(servers):
@@ -67,7 +67,7 @@ def configuration(port: int, servers: Sequence[int | str], more: str = "") -> st
 
 @contextlib.asynccontextmanager
 async def real_proxy(servers: Sequence[int | str], more: str = "") -> AsyncIterator[Proxy]:
-    """The real nutcracker."""
+    """Run real nutcracker."""
     program = nutcracker()
     port, stats_port = free_port(), free_port()
     with tempfile.TemporaryDirectory(prefix="redislab-proxy-") as folder:
@@ -94,7 +94,7 @@ async def our_proxy(
     log: Callable[[str], None] = lambda _line: None,
     files: int = 0,
 ) -> AsyncIterator[Proxy]:
-    """Ours, in this process."""
+    """Run our proxy in this process."""
     port, stats_port = free_port(), free_port()
     config = read_conf(configuration(port, servers, more).encode(), "nutcracker.yml")
     config = replace(config, stats_port=stats_port)
@@ -108,7 +108,7 @@ async def our_proxy(
 
 @contextlib.asynccontextmanager
 async def both(servers: Sequence[int | str], more: str = "") -> AsyncIterator[tuple[Proxy, Proxy]]:
-    """The real one and ours."""
+    """Run real nutcracker and our proxy."""
     async with real_proxy(servers, more) as real, our_proxy(servers, more) as ours:
         yield real, ours
 
@@ -124,7 +124,7 @@ async def _listens(port: int) -> bool:
 
 @dataclass(frozen=True)
 class Heard:
-    """What a client got, and whether it was hung up on."""
+    """The bytes that a client received, and whether the proxy closed the connection."""
 
     data: bytes
     is_closed: bool
@@ -138,15 +138,15 @@ async def ask(
     silence: float = SILENCE_S,
     end: bytes | None = None,
 ) -> Heard:
-    """Send bytes on a new connection; all that comes until there is silence, or this end.
+    """Send bytes on a new connection and collect the response until silence or `end`.
 
     Args:
-        proxy: which.
-        data: the bytes.
-        lines: so many are waited for with patience before silence counts; `HANGS_UP` for all until
-            the proxy hangs up.
-        silence: how many seconds of it are enough.
-        end: nothing is waited for behind this.
+        proxy: The proxy to connect to.
+        data: The bytes to send.
+        lines: The number of lines to wait for with the full reply timeout before silence counts.
+            `UNTIL_CLOSED` waits until the proxy closes the connection.
+        silence: The seconds of silence that end the response.
+        end: Stop as soon as the response ends with these bytes.
     """
     reader, writer = await asyncio.open_connection(HOST, proxy.port)
     writer.write(data)
@@ -171,7 +171,7 @@ async def ask(
 
 
 async def call(proxy: Proxy, *words: bytes) -> bytes:
-    """Send one request; the first piece of the reply."""
+    """Send one request and return the first chunk of the reply."""
     reader, writer = await asyncio.open_connection(HOST, proxy.port)
     writer.write(request(*words))
     try:
@@ -181,7 +181,7 @@ async def call(proxy: Proxy, *words: bytes) -> bytes:
 
 
 async def stats(proxy: Proxy) -> dict[str, object]:
-    """What the stats port shows."""
+    """Return the parsed JSON from the stats port."""
     reader, writer = await asyncio.open_connection(HOST, proxy.stats_port)
     try:
         shown = json.loads(await asyncio.wait_for(reader.read(), REPLY_TIMEOUT_S))

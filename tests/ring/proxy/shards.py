@@ -1,4 +1,4 @@
-"""Servers that misbehave on purpose, as real ones do when they die, hang or are still loading."""
+"""Fake servers that misbehave like real ones that die, hang or are still loading."""
 
 from __future__ import annotations
 
@@ -12,15 +12,15 @@ from pathlib import Path
 from redislab.wire.requests import ProtocolError, RequestParser
 from tests.servers import HOST
 
-# What a server does with a command.
+# A function that handles one command on a fake server.
 Manner = Callable[["Visit", list[bytes]], None]
 
 
 class Visit(asyncio.Protocol):
-    """A connection to such a server.
+    """A connection to a fake server.
 
     Attributes:
-        commands: what has come on it.
+        commands: The commands received on this connection.
     """
 
     def __init__(self, shard: Shard) -> None:
@@ -49,28 +49,28 @@ class Visit(asyncio.Protocol):
             self.shard.manner(self, words)
 
     def say(self, data: bytes) -> None:
-        """Send bytes, if there is still somebody to hear them."""
+        """Send bytes unless the connection is closing."""
         if not self.transport.is_closing():
             self.transport.write(data)
 
     def hang_up(self) -> None:
-        """Close the connection in an orderly way, once all was said."""
+        """Close the connection gracefully, after flushing pending output."""
         self.transport.close()
 
     def reset(self) -> None:
-        """Close it with a reset."""
+        """Close the connection with a TCP reset."""
         handle = self.transport.get_extra_info("socket")
         handle.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         self.transport.abort()
 
 
 class Shard:
-    """Such a server.
+    """A fake server.
 
     Attributes:
-        port: of it.
-        manner: what it does with a command; may be changed while it runs.
-        visits: the connections that were made to it.
+        port: The port that it listens on.
+        behavior: The command handler, which may be replaced while the server runs.
+        connections: All connections accepted so far.
     """
 
     def __init__(self, manner: Manner) -> None:
@@ -80,13 +80,13 @@ class Shard:
 
     @property
     def commands(self) -> list[list[bytes]]:
-        """What has come on all connections, one connection after the other."""
+        """The commands received on all connections, grouped by connection."""
         return [words for visit in self.visits for words in visit.commands]
 
 
 @contextlib.asynccontextmanager
 async def shard(manner: Manner, port: int = 0, *, path: Path | None = None) -> AsyncIterator[Shard]:
-    """Run such a server until the block ends, on a port or on a path."""
+    """Run a fake server on a port or a Unix socket for the duration of the block."""
     made = Shard(manner)
     loop = asyncio.get_running_loop()
     if path is not None:
@@ -100,23 +100,23 @@ async def shard(manner: Manner, port: int = 0, *, path: Path | None = None) -> A
         server.close()
         for visit in made.visits:
             visit.transport.abort()
-        await asyncio.sleep(0)  # in which they are closed
+        await asyncio.sleep(0)  # let the connections close
 
 
-# -- manners ---------------------------------------------------------------------------------------
+# -- behaviors -------------------------------------------------------------------------------------
 
 
 def well(visit: Visit, words: list[bytes]) -> None:
-    """Answer all with OK."""
+    """Reply OK to every command."""
     visit.say(b"+OK\r\n")
 
 
 def silent(visit: Visit, words: list[bytes]) -> None:
-    """Say nothing."""
+    """Never reply."""
 
 
 def says(data: bytes) -> Manner:
-    """Answer all with these bytes."""
+    """Return a behavior that replies to every command with these bytes."""
 
     def manner(visit: Visit, words: list[bytes]) -> None:
         visit.say(data)
@@ -125,9 +125,9 @@ def says(data: bytes) -> Manner:
 
 
 def says_and_hangs_up(data: bytes) -> Manner:
-    """Say these bytes, and close the connection a moment later.
+    """Return a behavior that sends these bytes and closes the connection shortly after.
 
-    Nutcracker may miss an end that comes together with the last bytes, and wait for its timeout.
+    nutcracker can miss an EOF that arrives together with the last bytes, and wait for its timeout.
     """
 
     def manner(visit: Visit, words: list[bytes]) -> None:

@@ -1,8 +1,7 @@
-"""Random bytes against the proxy: what it makes of them, beside a slow and strict reading of the
-protocol and beside the real nutcracker before the same servers.
+"""Fuzz the proxy's parsers against a slow, strict parser and against real nutcracker.
 
-A request that is cut in the wrong place shifts every reply on a connection that all clients share,
-so the quick ways of reading are held against the strict one byte by byte.
+A request that is split in the wrong place shifts every reply on a connection that all clients
+share, so the fast parsers are checked byte for byte against the strict one.
 """
 
 from __future__ import annotations
@@ -25,7 +24,7 @@ from tests.ring.fuzz_requests import search
 from tests.ring.proxy.proxies import request
 from tests.wire.test_requests import CRAFTED, random_parts
 
-# -- beside a strict reading -----------------------------------------------------------------------
+# -- against a strict parser -----------------------------------------------------------------------
 
 _LENGTH = re.compile(rb"(0|[1-9][0-9]*)\r\n").match
 _BEGUN = re.compile(rb"[0-9]*\r?").fullmatch
@@ -36,7 +35,7 @@ Requests = list[tuple[list[bytes], bytes]]
 
 
 def _strict(data: bytes) -> tuple[Requests, str]:
-    """The requests at the beginning of some bytes, and what the rest is."""
+    """Return the leading requests in the data, and the status of the remainder."""
     requests: Requests = []
     at = 0
     while at < len(data):
@@ -97,7 +96,7 @@ def test_nothing_else_passes_for_requests(seed: int) -> None:
 
 
 def _cut_apart(data: bytes) -> Requests:
-    """The requests at the beginning of a chunk that is cut apart at its signs."""
+    """Return the leading requests of a chunk, as found by splitting at type markers."""
     pieces = cut(data)
     assert not pieces or glued(pieces) == data
     requests: Requests = []
@@ -110,8 +109,8 @@ def _cut_apart(data: bytes) -> Requests:
 
 
 def _goes_the_short_way(data: bytes) -> bool:
-    """Whether it does; then it has to be one whole request, and to go to the server of its key."""
-    for _ in range(2):  # the second time it is remembered
+    """Return whether data takes the fast path; if so, assert it is one correctly routed request."""
+    for _ in range(2):  # the second lookup hits the cache
         index = ROUTES.of_chunk(data)
         if index is not None:
             ((words, _),), rest = _strict(data)
@@ -125,7 +124,7 @@ def _goes_the_short_way(data: bytes) -> bool:
 
 @pytest.mark.parametrize("value", [b"", b"a", b"a" * 9, b"a" * 10, b"a" * 100, b"\r\n*", b"?" * 9])
 def test_plain_requests_go_the_short_way(value: bytes) -> None:
-    """And none whose lengths are wrong, or whose key is too long."""
+    """Requests with wrong lengths or an oversized key must not take it."""
     for words in ([b"GET", value], [b"set", b"b", value], [b"HSET", b"a", b"b", value, b"c", b"d"]):
         data = request(*words)
         assert _goes_the_short_way(data)
@@ -181,7 +180,7 @@ def test_replies_are_the_same_however_they_come(seed: int) -> None:
         assert _read([data[:middle], data[middle:]]) == (replies, is_garbage), data
 
 
-# -- beside nutcracker -----------------------------------------------------------------------------
+# -- against nutcracker ----------------------------------------------------------------------------
 
 
 @pytest.mark.turns(2)

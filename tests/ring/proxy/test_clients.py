@@ -1,4 +1,4 @@
-"""Clients that ask much, read slowly or never, hang up or half hang up: others are not harmed."""
+"""Tests that heavy, slow, disconnecting or half-closing clients do not affect other clients."""
 
 from __future__ import annotations
 
@@ -34,12 +34,12 @@ def _pool(proxy: Proxy) -> Pool:
 
 
 def _echoes(visit: Visit, words: list[bytes]) -> None:
-    """Answer with the key."""
+    """Reply with the key."""
     visit.say(b"$%d\r\n%b\r\n" % (len(words[1]), words[1]))
 
 
 def test_a_client_that_never_reads_takes_bounded_memory_and_no_turn_of_others() -> None:
-    """It asks for 20,000 values of 20 kB, 400 MB in all; some 25 MB of them come at most."""
+    """The client requests 20,000 values of 20 kB (400 MB), but at most about 25 MB are fetched."""
 
     async def tell() -> None:
         value = says(b"$20000\r\n" + b"v" * 20000 + b"\r\n")
@@ -54,7 +54,7 @@ def test_a_client_that_never_reads_takes_bounded_memory_and_no_turn_of_others() 
             tracemalloc.stop()
             assert len(server.commands) < 20 + 2 * session.WINDOW
             assert peak < 64 * MIB
-            # It reads after all, and gets everything.
+            # Once the client starts reading, it gets every reply.
             total = 0
             while total < 20_000 * 20_010:
                 total += len(await asyncio.wait_for(reader.read(MIB), 5 * PATIENCE))
@@ -84,7 +84,7 @@ def test_a_client_that_lets_too_much_lie_is_hung_up_on(monkeypatch: pytest.Monke
 
 
 def test_a_server_that_takes_nothing_makes_its_clients_wait() -> None:
-    """What a client may have under way is bounded, so what waits for a server is, too."""
+    """A client's requests in flight are limited, which also limits the server's queue."""
 
     async def tell() -> None:
         async with shard(silent) as server, our_proxy([server.port]) as proxy:
@@ -102,7 +102,7 @@ def test_a_server_that_takes_nothing_makes_its_clients_wait() -> None:
 
 @pytest.mark.parametrize("seed", range(4))
 def test_pieces_cut_anywhere_are_put_together(seed: int) -> None:
-    """Keys look like parts of the protocol."""
+    """The keys contain protocol syntax."""
     random = Random(seed)
     alphabet = [b"a", b"\r\n", b"*", b"$", b"*2\r\n", b"$3\r\nGET\r\n", b"\0", b"\xff", b"k" * 50]
     keys = [b"".join(random.choices(alphabet, k=random.randrange(8))) for _ in range(200)]
@@ -131,7 +131,7 @@ def test_pieces_cut_anywhere_are_put_together(seed: int) -> None:
 
 @pytest.mark.parametrize("word", [b"*", b"*1", b"*12345", b"$", b"$1", b"=", b"a*"])
 def test_words_that_begin_like_a_part_of_the_protocol_stay_where_they_are(word: bytes) -> None:
-    """In a pipeline of whole requests, as SSCAN with MATCH * may come."""
+    """This can occur in a pipeline of complete requests, as with SSCAN and MATCH *."""
 
     def manner(visit: Visit, words: list[bytes]) -> None:
         visit.say(b"+%b\r\n" % b" ".join(words[1:]))
@@ -156,7 +156,7 @@ def test_words_that_begin_like_a_part_of_the_protocol_stay_where_they_are(word: 
     "end", [b"*", b"*2\r\n$3\r\nGE", b"*2", b"*2\r", b"*2\r\n$3\r\nGET\r\n$1\r\nz\r"]
 )
 def test_a_pipeline_may_be_cut_after_any_byte(end: bytes) -> None:
-    """Also after the sign of a request: nothing but whole requests goes on to a server."""
+    """Even after a request's "*" marker, only complete requests are forwarded."""
 
     async def tell() -> None:
         rest = request(b"GET", b"z")[len(end) :]
@@ -173,7 +173,7 @@ def test_a_pipeline_may_be_cut_after_any_byte(end: bytes) -> None:
 
 @pytest.mark.parametrize("data", [b"~1\r\n$4\r\nPING\r\n", b"*2\r\n$3\r\nGET\r\x89$1\r\na\r\n"])
 def test_what_a_server_would_forgive_is_garbage_all_the_same(data: bytes) -> None:
-    """Redis does not look at what is between two words; what is sent on has to be beyond doubt."""
+    """Redis skips the bytes between arguments, but the proxy must forward only valid requests."""
 
     async def tell() -> None:
         async with shard(_echoes) as server, our_proxy([server.port]) as proxy:
@@ -202,7 +202,7 @@ def test_large_requests_and_replies_go_through() -> None:
 
 
 def test_who_has_said_all_still_hears_the_replies() -> None:
-    """A half-closed connection, as `redis-cli --pipe` has; the same with the real one."""
+    """`redis-cli --pipe` half-closes its connection. Real nutcracker behaves the same."""
 
     async def tell(proxy: Proxy) -> bytes:
         reader, writer = await asyncio.open_connection(HOST, proxy.port)
@@ -261,7 +261,7 @@ def test_as_many_clients_as_the_file_allows() -> None:
 
 
 def test_as_many_clients_as_leave_files_for_the_servers() -> None:
-    """The process may have 36 open: 32 for itself, one to listen, one to a server."""
+    """Of 36 descriptors, 32 are reserved, one listens and one connects to the server."""
 
     async def tell() -> None:
         async with shard(well) as server, our_proxy([server.port], files=36) as proxy:
@@ -297,7 +297,7 @@ def test_as_many_clients_as_leave_files_for_the_servers() -> None:
     ],
 )
 def test_a_refusal_says_why_where_the_file_asks_for_it(words: bytes, why: bytes) -> None:
-    """And the connection goes on."""
+    """The connection stays open."""
 
     async def tell() -> None:
         async with (

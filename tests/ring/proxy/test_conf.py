@@ -1,4 +1,4 @@
-"""Configuration files, held against nutcracker: what is refused, and in which words."""
+"""Tests that config files are accepted or rejected like nutcracker, with the same messages."""
 
 from __future__ import annotations
 
@@ -15,9 +15,9 @@ from redislab.ring.proxy.main import _resolves
 from tests.ring.nutcracker import nutcracker
 from tests.ring.proxy.bad_files import BAD, GOOD
 
-# Lines that nutcracker logs beside its message about the file.
+# Prefixes of nutcracker log lines that are not about the config file.
 _OTHER = ("address resolution", "nutcracker-", "run, rabbit", "done, rabbit")
-# What ours says more: what YAML has to say, and where it is.
+# What our message adds: the YAML parser's description and the location.
 _MORE = re.compile(r"(: [^(]+)?( \(line \d+, column \d+\))?").fullmatch
 AT_ONCE = 8
 FILE = "nutcracker.yml"
@@ -30,7 +30,7 @@ def refused(text: str) -> str:
 
 
 async def _real(folder: Path, number: int, text: str) -> tuple[int | None, list[str]]:
-    """Nutcracker's exit code for a file, and what it logs of it; in the folder it is FILE."""
+    """Save a config as FILE; return nutcracker's exit code and its log lines about it."""
     where = folder / str(number)
     where.mkdir()
     (where / FILE).write_bytes(text.encode("utf-8", "surrogateescape"))
@@ -48,7 +48,7 @@ async def _real(folder: Path, number: int, text: str) -> tuple[int | None, list[
 
 
 def test_nutcracker_refuses_each_in_the_same_words(tmp_path: Path) -> None:
-    """Ours says after them where it is, and what YAML says."""
+    """Our message appends the YAML parser's description and the location."""
 
     async def judge() -> dict[str, tuple[int | None, list[str]]]:
         gate = asyncio.Semaphore(AT_ONCE)
@@ -86,7 +86,7 @@ def test_it_is_told_where(name: str, line: int, column: int) -> None:
 
 
 def test_the_words_are_the_same_where_yaml_is_python_only(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Only what YAML itself says of its failures differs."""
+    """Only the YAML parser's own descriptions differ."""
     compiled = {name: refused(text) for name, text in BAD.items()}
     monkeypatch.setattr(conf, "_LOADER", yaml.Loader)
     for name, text in BAD.items():
@@ -98,7 +98,7 @@ def test_the_words_are_the_same_where_yaml_is_python_only(monkeypatch: pytest.Mo
 
 
 def test_no_depth_crashes_the_reader() -> None:
-    """PyYAML composes by recursion, in C with libyaml."""
+    """PyYAML composes recursively, and with libyaml it does so in C."""
     assert "has sequence at depth 0" in refused(f"{'- ' * 100_000}a\n")
 
 
@@ -133,13 +133,13 @@ def test_a_pool_of_memcached_is_refused_by_name() -> None:
 
 
 def test_a_number_that_no_int_holds_is_none() -> None:
-    """Nutcracker takes 4294967297 for 1."""
+    """nutcracker reads 4294967297 as 1."""
     line = GOOD.replace("2000", "4294967297")
     assert 'directive "server_retry_timeout" is not a number' in refused(line)
 
 
 def test_pools_are_in_the_order_of_nutcracker() -> None:
-    """The shorter name first: that is the order of the stats."""
+    """Shorter names come first, which is also the order in the stats."""
     text = "".join(
         GOOD.replace("alpha", name).replace("22121", str(port))
         for name, port in (("beta", 22122), ("omega", 22123), ("a", 22124))

@@ -1,6 +1,4 @@
-"""The connections to servers when things come together in one turn of the loop, and what is left
-after their end: nobody is connected to, waited for or counted who should not be.
-"""
+"""Tests of server connections: races within one loop iteration, and cleanup after a close."""
 
 from __future__ import annotations
 
@@ -42,7 +40,7 @@ def test_a_connection_that_ends_takes_what_was_to_be_sent_and_is_not_made_anew()
             await soon(lambda: server.commands)
             pool = _pool(proxy)
             (session,) = pool.sessions
-            # A request comes, and then the end of the connection that it is to go to.
+            # A request arrives, and then its server connection closes before the flush.
             session.data_received(GET)
             pool.shards[0].connections[0].ended(0)
             assert await reader.readline() == await reader.readline() == b"-ERR unknown\r\n"
@@ -56,7 +54,7 @@ def test_a_connection_that_ends_takes_what_was_to_be_sent_and_is_not_made_anew()
 def test_what_is_kept_for_a_server_that_takes_nothing_is_bounded(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    """Clients that leave leave their requests behind, and there is no `timeout` here."""
+    """Disconnected clients leave their requests queued, and no `timeout` is set."""
     monkeypatch.setattr("redislab.ring.proxy.servers.HELD_BYTES", 2_000_000)
     large = request(b"SET", b"a", b"x" * 500_000)
 
@@ -70,7 +68,7 @@ def test_what_is_kept_for_a_server_that_takes_nothing_is_bounded(
             await soon(lambda: server.commands)
             (connection,) = _pool(proxy).shards[0].connections
             most = come = 0
-            while connection.waiting:  # that of the one who stays is the first
+            while connection.waiting:  # the remaining client's request is first in the queue
                 come += 1
                 assert come < 100
                 _, other = await asyncio.open_connection(HOST, proxy.port)
@@ -89,7 +87,7 @@ def test_what_is_kept_for_a_server_that_takes_nothing_is_bounded(
 
 
 def test_a_pool_that_is_closed_connects_to_nobody() -> None:
-    """Also not for a request that came in the same turn."""
+    """This includes a request that arrived in the same loop iteration."""
 
     async def tell() -> None:
         async with shard(silent) as server, our_proxy([server.port]) as proxy:
@@ -126,7 +124,7 @@ def test_servers_that_a_pool_has_no_more_are_left_when_it_is_closed() -> None:
 
 
 def test_a_connection_that_is_given_up_while_it_is_made_is_none() -> None:
-    """In whichever turn of the loop that is: it is not counted, nor what becomes of it."""
+    """In whichever loop iteration it is aborted, no connection, error or EOF is counted later."""
 
     async def tell() -> None:
         async with shard(silent) as server, our_proxy([server.port]) as proxy:
@@ -151,7 +149,7 @@ def test_a_connection_that_is_given_up_while_it_is_made_is_none() -> None:
 
 
 def test_a_client_stays_with_one_of_several_connections_while_it_waits() -> None:
-    """Whatever is between its requests: on two of them they could overtake each other."""
+    """On two connections its requests could be reordered, whatever their kind."""
 
     async def tell() -> None:
         async with (
@@ -184,7 +182,7 @@ def test_a_client_that_waits_for_each_reply_uses_all_connections_in_turn() -> No
 
 
 def test_what_cannot_be_written_keeps_nobody_else_waiting(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Two servers, of which one cannot be written to: as if there were no memory for it."""
+    """Writing to one of two servers raises MemoryError."""
     lines: list[str] = []
 
     def fails() -> None:
@@ -209,7 +207,7 @@ def test_what_cannot_be_written_keeps_nobody_else_waiting(monkeypatch: pytest.Mo
 
 
 def test_a_request_waits_no_longer_for_a_new_connection_that_has_to_log_in() -> None:
-    """Its time begins when it comes; connecting takes two thirds of it here, and so does AUTH."""
+    """The timeout starts with the request. Connecting and AUTH each take two thirds of it."""
     with RingLab(shards=1, password="secret", timeout_ms=300, auto_eject=False) as lab:
         lab.delay("proxy-1", "redis-1", 0.1)
         client = lab.client()

@@ -1,4 +1,4 @@
-"""The table of when a server is left out: it is whole, and what it says is what happens."""
+"""Tests that the ejection state machine is complete and that `Health` follows it."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from redislab.ring.proxy.ejection import RULES, Action, Event, Health, State
 def test_there_is_a_rule_for_whatever_can_happen() -> None:
     lines = {(rule.state, rule.event) for rule in RULES}
     assert len(lines) == len(RULES)
-    # Nobody waits for the time of a server that is live.
+    # A live server has no retry timer.
     every = {(state, event) for state in State for event in Event}
     assert every - lines == {(State.LIVE, Event.TIME_UP)}
 
@@ -43,7 +43,7 @@ def test_who_comes_back_dead_needs_as_many_failures_again() -> None:
 
 
 def test_requests_that_fail_late_count_against_an_ejected_server() -> None:
-    """As with the original, where its time begins anew then."""
+    """As in twemproxy, this restarts the retry timeout."""
     health = Health(1)
     assert Action.EJECT in health.happened(Event.FAILURE)
     assert Action.EJECT in health.happened(Event.FAILURE)

@@ -1,6 +1,6 @@
-"""Servers that are gone, hang, die in the middle of a reply or send nonsense, as clients see it.
+"""Tests of what clients see when servers are down, hang, die mid-reply or send garbage.
 
-Ours and the real nutcracker are before the same servers, and say the same.
+Our proxy and real nutcracker use the same servers and must give the same replies.
 """
 
 from __future__ import annotations
@@ -49,7 +49,7 @@ MANNERS: dict[str, Manner] = {
     "is well": well,
 }
 STATS_S = 0.12 * PATIENCE
-"""What the real one shows was so that long ago at the most."""
+"""The maximum age of real nutcracker's stats."""
 
 COUNTED = ("server_eof", "server_err", "server_timedout")
 COUNTED += ("requests", "request_bytes", "responses", "response_bytes")
@@ -57,7 +57,7 @@ COUNTED += ("requests", "request_bytes", "responses", "response_bytes")
 
 @pytest.fixture(autouse=True)
 def judge() -> Iterator[None]:
-    """All of this is about the real one as well."""
+    """Skip the test if nutcracker is not installed."""
     from tests.ring.nutcracker import nutcracker
 
     nutcracker()
@@ -65,12 +65,12 @@ def judge() -> Iterator[None]:
 
 
 def timeout(manner: str) -> str:
-    """A short one only for a server that says nothing: any other may be slow on a busy machine."""
+    """Return a short timeout only for the silent server; others may be slow on a busy machine."""
     return f"timeout: {100 * PATIENCE if manner == 'says nothing' else 5000 * PATIENCE:.0f}"
 
 
 async def _counted(proxy: Proxy) -> list[object]:
-    """What a proxy has counted, of its first server."""
+    """Return a proxy's forwarding errors and the counters of its first server."""
     await asyncio.sleep(STATS_S)
     pool = (await stats(proxy))["alpha"]
     assert isinstance(pool, dict)
@@ -100,7 +100,7 @@ def test_clients_are_told_the_same() -> None:
 
 
 def test_nobody_listens() -> None:
-    """At once, and without a hang: also for the parts of a split request."""
+    """This also holds for the fragments of a split request."""
 
     async def compare() -> None:
         async with both([free_port(), free_port()], "timeout: 5000") as proxies:
@@ -108,7 +108,7 @@ def test_nobody_listens() -> None:
                 for words in ([b"GET", b"a"], [b"DEL", b"a", b"b", b"c", b"d"]):
                     heard = await asyncio.wait_for(call(proxy, *words), 1 * PATIENCE)
                     assert heard == b"-ERR Connection refused\r\n"
-            # One for each request, and not for each of its parts.
+            # One error per request, not per fragment.
             counted = [await _counted(proxy) for proxy in proxies]
             assert counted[0] == counted[1]
             assert counted[0][0] == 2
@@ -141,7 +141,7 @@ def test_a_server_that_is_back_is_used_at_once() -> None:
 
 
 def _joins(visit: Visit, words: list[bytes]) -> None:
-    """Answer the parts of split requests."""
+    """Reply to the fragments of split requests."""
     name, keys = words[0].lower(), words[1:]
     if name == b"mget":
         visit.say(b"*%d\r\n" % len(keys) + b"".join(b"$%d\r\n%b\r\n" % (len(k), k) for k in keys))
@@ -149,7 +149,7 @@ def _joins(visit: Visit, words: list[bytes]) -> None:
         visit.say(b"+OK\r\n" if name == b"mset" else b":%d\r\n" % len(keys))
 
 
-# With fnv1a_64 keys are near each other that differ only at their end.
+# With fnv1a_64, keys that differ only at the end get similar hashes.
 KEYS = [b"%d-key" % number for number in range(8)]
 SPLIT = [
     [b"MGET", *KEYS, KEYS[0]],
@@ -162,7 +162,7 @@ SPLIT = [
 
 @pytest.mark.parametrize("name", ["is well", "hangs up", "says nothing", "refuses"])
 def test_split_requests_are_joined(name: str) -> None:
-    """And where a part is refused, so is the whole; the servers are asked the same things."""
+    """If one fragment fails, the whole request fails. Both proxies send the same fragments."""
     manner = {**MANNERS, "is well": _joins, "refuses": says(b"-WRONGTYPE no\r\n")}[name]
 
     async def compare() -> None:
@@ -201,7 +201,7 @@ def test_a_password_is_asked_for_and_given() -> None:
                 outcomes.append((await ask(proxy, asked, lines=len(calls)), server.commands))
             assert outcomes[0] == outcomes[1]
             assert outcomes[0][1] == [[b"AUTH", b"secret"], [b"SET", b"b", b"x"]]
-            # What the proxy itself has said to the server is no client's request.
+            # The proxy's own AUTH does not count as a client request.
             assert await _counted(proxies[0]) == await _counted(proxies[1])
 
     asyncio.run(compare())
@@ -219,7 +219,7 @@ def test_a_database_is_chosen_on_each_connection() -> None:
 
 
 def test_logging_in_comes_before_choosing_the_database() -> None:
-    """The original has it the other way round, and so reads and writes database 0."""
+    """twemproxy sends them in the opposite order, and so ends up using database 0."""
 
     async def tell() -> None:
         async with shard(well) as server, our_proxy([server.port], f"{AUTH}\nredis_db: 3") as proxy:
@@ -231,7 +231,7 @@ def test_logging_in_comes_before_choosing_the_database() -> None:
 
 @pytest.mark.parametrize("more", ["preconnect: true", "server_connections: 3", ""])
 def test_as_many_connections_are_made(more: str) -> None:
-    """Before anybody asks, and when four clients have asked."""
+    """Connections are counted before any request and after four clients' requests."""
 
     async def compare() -> None:
         counts = []
@@ -256,7 +256,7 @@ EJECT = (
 
 
 def test_a_server_is_ejected_and_comes_back() -> None:
-    """Its keys go to the other one meanwhile; the errors that clients see are the same."""
+    """Its keys go to the other server meanwhile. Both proxies return the same errors."""
 
     async def compare() -> None:
         async with shard(says(b"+one\r\n")) as stays:
@@ -269,7 +269,7 @@ def test_a_server_is_ejected_and_comes_back() -> None:
                             break
                     for proxy in proxies:
                         assert await call(proxy, b"GET", key) == b"+two\r\n"
-                # Killed: what it said last was the end of its connections, a failure already.
+                # Killing the server closed its connections, which already counts as one failure.
                 for proxy in proxies:
                     heard = [await call(proxy, b"GET", key) for _ in range(3)]
                     assert heard == [b"-ERR Connection refused\r\n", b"+one\r\n", b"+one\r\n"]
@@ -311,7 +311,7 @@ def test_with_all_ejected_there_is_an_error_and_no_hang(limit: int) -> None:
 
 
 def test_a_slow_server_keeps_nobody_else_waiting() -> None:
-    """One client waits for it, and gets what came before; others get all of theirs."""
+    """The client waiting for it gets its earlier replies, and other clients get all of theirs."""
 
     async def compare() -> None:
         async with (

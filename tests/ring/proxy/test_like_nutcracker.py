@@ -1,4 +1,4 @@
-"""What clients get through ours and through the real nutcracker, before the same real servers."""
+"""Tests that clients get the same replies from our proxy and nutcracker, with real Redis."""
 
 from __future__ import annotations
 
@@ -57,7 +57,7 @@ CALLS = [
 
 
 def test_requests_are_answered_in_order(servers: list[int]) -> None:
-    """All calls in one pipeline, and then each on a connection of its own."""
+    """Send all calls in one pipeline, then each on its own connection."""
 
     async def told(proxy: Proxy, *calls: list[bytes]) -> Heard:
         data = b"".join(request(*words) for words in (*calls, [b"GET", b"the end"]))
@@ -78,7 +78,7 @@ def test_requests_are_answered_in_order(servers: list[int]) -> None:
 
 
 def test_the_same_commands_go_through(servers: list[int]) -> None:
-    """All commands of Redis 7.0 with up to seven arguments: a reply, or a closed connection."""
+    """Try every Redis 7.0 command with up to seven arguments: is it answered or closed?"""
     names = sorted(name for name in FACTS if b"|" not in name)
 
     async def outcome(proxy: Proxy, name: bytes, count: int) -> str:
@@ -98,7 +98,7 @@ def test_the_same_commands_go_through(servers: list[int]) -> None:
                     await asyncio.gather(*(outcome(proxy, name, count) for count in range(8)))
                     for proxy in (real, ours)
                 ]
-                # With or without a word to say: QUIT ends the connection.
+                # QUIT closes the connection, with or without a reply.
                 assert theirs == mine, name
 
     asyncio.run(compare())
@@ -134,7 +134,7 @@ GARBAGE = {
     "a line after QUIT": request(b"GET", b"not-there") + request(b"QUIT") + b"PING\r\n",
     "a refused one after QUIT": request(b"PING") + request(b"QUIT") + request(b"KEYS", b"*"),
 }
-# Where the connection stays open: how many lines come on it.
+# The cases that leave the connection open, with the number of reply lines.
 STAYS = {"not all of a request": 0, "the longest key": 1, "the longest password": 1}
 
 

@@ -1,4 +1,4 @@
-"""A server is blamed for a missing reply only when the proxy has looked for it."""
+"""Tests that a request times out only after the proxy has checked for the reply."""
 
 from __future__ import annotations
 
@@ -19,7 +19,7 @@ STRICT = "auto_eject_hosts: true\nserver_failure_limit: 1\ntimeout: "
 
 
 class Stage:
-    """A clock that can jump, as that of a program does which was stopped or busy."""
+    """A `RequestTimeout` on a clock that can jump, like that of a suspended or busy process."""
 
     def __init__(self) -> None:
         self.loop = SimLoop()
@@ -71,7 +71,7 @@ def test_who_comes_late_gives_as_much_time_again_but_once(stage: Stage) -> None:
 
 
 def test_a_reply_that_lies_in_the_socket_of_a_busy_proxy_is_no_timeout() -> None:
-    """The server has a thread of its own, and answers while the proxy's loop stands still."""
+    """The server runs in its own thread and replies while the proxy's loop is blocked."""
     answered = threading.Event()
 
     def serve(listener: socket.socket) -> None:
@@ -93,10 +93,10 @@ def test_a_reply_that_lies_in_the_socket_of_a_busy_proxy_is_no_timeout() -> None
                     assert proxy.node is not None
                     (connection,) = proxy.node.pools["alpha"].shards[0].connections
                     async with asyncio.timeout(REPLY_TIMEOUT_S):
-                        while not connection.sent:  # noqa: ASYNC110 - it has no event for that
+                        while not connection.sent:  # noqa: ASYNC110 - there is no event for this
                             await asyncio.sleep(0)
                     assert answered.wait(REPLY_TIMEOUT_S)
-                    time.sleep(0.15)  # noqa: ASYNC251 - the loop is to stand still
+                    time.sleep(0.15)  # noqa: ASYNC251 - block the loop on purpose
                     assert await reader.readline() == b"+OK\r\n"
                 writer.close()
             await asyncio.to_thread(thread.join, REPLY_TIMEOUT_S)
@@ -105,7 +105,7 @@ def test_a_reply_that_lies_in_the_socket_of_a_busy_proxy_is_no_timeout() -> None
 
 
 class Counting(asyncio.Protocol):
-    """Answers an MSET of values "x" once all of them have come; it costs nearly no time."""
+    """A fake server that answers an MSET by counting its "x" values, at almost no CPU cost."""
 
     left = 0
 

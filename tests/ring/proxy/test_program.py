@@ -1,4 +1,4 @@
-"""`redislab proxy` as a program beside the real one: options, exit codes, signals, stats."""
+"""Tests of `redislab proxy` against real nutcracker: options, exit codes, signals and stats."""
 
 from __future__ import annotations
 
@@ -32,20 +32,20 @@ WAIT_S = 20.0 * PATIENCE
 
 
 def real(*argv: str) -> tuple[int, str]:
-    """Exit code and standard error of nutcracker, which has ended."""
+    """Run nutcracker to completion and return its exit code and stderr."""
     argv = (nutcracker(), *argv)
     done = subprocess.run(argv, check=False, capture_output=True, text=True, timeout=WAIT_S)
     return done.returncode, done.stderr
 
 
 def ours(capsys: pytest.CaptureFixture[str], *argv: str) -> tuple[int, str]:
-    """The same of ours."""
+    """Run our proxy's `main` and return its exit code and stderr."""
     code = main(list(argv))
     return code, capsys.readouterr().err
 
 
 def printed(capsys: pytest.CaptureFixture[str], *argv: str) -> tuple[int, str]:
-    """Exit code and standard output of ours, which writes there what was asked for."""
+    """Run our proxy's `main` and return its exit code and stdout, asserting an empty stderr."""
     code = main(list(argv))
     shown = capsys.readouterr()
     assert not shown.err
@@ -53,12 +53,12 @@ def printed(capsys: pytest.CaptureFixture[str], *argv: str) -> tuple[int, str]:
 
 
 def written_pid(file: Path) -> int:
-    """What stands in a proxy's file, which it writes as soon as it listens."""
+    """Wait for the pid file, which a proxy writes once it listens, and return the pid."""
     until(lambda: file.exists() and file.read_text())
     return int(file.read_text())
 
 
-# -- programs that end at once ---------------------------------------------------------------------
+# -- options that exit immediately -----------------------------------------------------------------
 
 
 def test_a_file_is_tested(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
@@ -69,7 +69,7 @@ def test_a_file_is_tested(tmp_path: Path, capsys: pytest.CaptureFixture[str]) ->
     code, text = ours(capsys, "-t", "-c", str(file))
     real_code, real_text = real("-t", "-c", str(file))
     assert code == real_code == 1
-    # The real one says it twice, and not why.
+    # nutcracker prints this line twice, without the reason.
     assert text.splitlines()[-1] == real_text.splitlines()[-1]
     assert text.startswith('conf: directive "hash" is not a valid hash (line 3, column 9)\n')
     missing = str(tmp_path / "none.yml")
@@ -138,7 +138,7 @@ def test_version_and_help_are_told(capsys: pytest.CaptureFixture[str]) -> None:
     assert "nutcracker-0.5.0" in text
     code, text = printed(capsys, "--help")
     assert code == real("--help")[0] == 0
-    # Every option of the real one is told of.
+    # The help mentions every nutcracker option.
     for option in re.findall(r"^  -\w, --([\w-]+)", real("-h")[1], re.MULTILINE):
         assert f"--{option}" in text
 
@@ -153,12 +153,12 @@ def test_a_key_is_explained(tmp_path: Path, capsys: pytest.CaptureFixture[str]) 
     assert re.search(r"server  127\.0\.0\.1:760[123]", told)
 
 
-# -- programs that run -----------------------------------------------------------------------------
+# -- running proxies -------------------------------------------------------------------------------
 
 
 @dataclass(frozen=True)
 class Running:
-    """A proxy that runs, and its files."""
+    """A running proxy process and its files."""
 
     process: subprocess.Popen[bytes]
     folder: Path
@@ -166,24 +166,24 @@ class Running:
     stats_port: int
 
     def ask(self, *words: bytes) -> bytes:
-        """One request on a connection of its own."""
+        """Send one request on a new connection and return the reply."""
         with socket.create_connection((HOST, self.port), WAIT_S) as client:
             client.sendall(request(*words))
             return client.recv(65536)
 
     def log(self) -> str:
-        """The log so far."""
+        """Return the log so far."""
         return (self.folder / "log").read_text()
 
     def write(self, servers: list[int], more: str = "") -> None:
-        """Write another configuration."""
+        """Overwrite the config file."""
         text = configuration(self.port, servers, more)
         (self.folder / "nutcracker.yml").write_text(text)
 
 
 @contextlib.contextmanager
 def running(folder: Path, program: tuple[str, ...], *more: str) -> Iterator[Running]:
-    """Run a proxy before a port on which nobody listens."""
+    """Run a proxy whose only server is a port that nothing listens on."""
     port, stats_port = free_port(), free_port()
     (folder / "nutcracker.yml").write_text(configuration(port, [free_port()]))
     argv = ["-c", "nutcracker.yml", "-o", "log", "-p", "pid", "-s", str(stats_port), "-a", HOST]
@@ -225,7 +225,7 @@ def test_the_stats_have_the_same_fields_in_the_same_order(tmp_path: Path) -> Non
 
 
 def test_a_program_lives_by_signals(tmp_path: Path) -> None:
-    """One that is read again, the file of its process id, its end."""
+    """Also checks that the pid file is written and removed."""
     with running(tmp_path, OURS) as proxy:
         assert written_pid(tmp_path / "pid") == proxy.process.pid
         with socket.create_connection((HOST, proxy.port), WAIT_S) as client:
@@ -237,7 +237,7 @@ def test_a_program_lives_by_signals(tmp_path: Path) -> None:
             until(lambda: "the present configuration is kept" in proxy.log())
             client.sendall(request(b"PING"))
             assert client.recv(100) == b"+PONG\r\n"
-            # A valid one is in force, and the client is still there.
+            # A valid file takes effect, and the client stays connected.
             with socket.create_server((HOST, 0)) as server:
                 proxy.write([server.getsockname()[1]])
                 proxy.process.send_signal(signal.SIGHUP)
@@ -248,7 +248,8 @@ def test_a_program_lives_by_signals(tmp_path: Path) -> None:
                     assert accepted.recv(100) == request(b"GET", b"a")
                     accepted.sendall(b"$1\r\nb\r\n")
                     assert client.recv(100) == b"$1\r\nb\r\n"
-        # Signals that come close together are followed one after the other; a name takes a moment.
+        # Rapid signals are handled one at a time. Resolving a host name makes each reload take a
+        # moment.
         other = free_port()
         text = configuration(other, [free_port()]).replace(HOST, "localhost", 1)
         (tmp_path / "nutcracker.yml").write_text(text)
@@ -257,7 +258,7 @@ def test_a_program_lives_by_signals(tmp_path: Path) -> None:
             time.sleep(0.001)
         until(lambda: _answers(other) and not _answers(proxy.port))
         assert "Address already in use" not in proxy.log()
-        for number in (signal.SIGUSR1, signal.SIGUSR2):  # which say nothing to the original either
+        for number in (signal.SIGUSR1, signal.SIGUSR2):  # nutcracker ignores these too
             proxy.process.send_signal(number)
         proxy.process.send_signal(signal.SIGTTIN)
         until(lambda: "up log level to 6" in proxy.log())
@@ -275,7 +276,7 @@ def test_the_interrupt_ends_both_with_code_1(tmp_path: Path) -> None:
 
 
 def test_it_runs_in_the_background(tmp_path: Path) -> None:
-    """As in the course: with -d the command is over, the proxy runs, and its files are its own."""
+    """As in the course: with -d the command returns, the proxy runs, and its files are 0644."""
     with running(tmp_path, OURS, "-d") as proxy:
         assert proxy.process.wait(WAIT_S) == 0
         background = written_pid(tmp_path / "pid")
@@ -301,7 +302,7 @@ def test_nothing_starts_with_a_bad_file_or_an_address_in_use(
     with socket.create_server((HOST, 0)) as taken:
         port = taken.getsockname()[1]
         file.write_text(configuration(port, [free_port()]))
-        Path("pid").write_text("1")  # of the one that has the address
+        Path("pid").write_text("1")  # the proxy that holds the address
         assert main([*argv, "-s", str(free_port())]) == 1
         assert Path("pid").read_text() == "1"
         where = f"bind to addr '{HOST}:{port}' failed: Address already in use"

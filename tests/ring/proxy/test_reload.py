@@ -1,4 +1,4 @@
-"""Another configuration while clients are at work: all of it or nothing, and nobody is dropped."""
+"""Tests that reloading the configuration is atomic and keeps clients connected."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ async def _reload(proxy: Proxy, text: str) -> bool:
 
 
 class Client:
-    """A client that stays."""
+    """A client with a persistent connection."""
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self._reader, self._writer = reader, writer
@@ -67,7 +67,7 @@ def test_what_is_under_way_goes_on_and_what_comes_goes_to_the_new_servers() -> N
             assert not visit.transport.is_closing()
             visit.say(b"+late\r\n")
             assert [await client.line(), await client.line()] == [b"+late\r\n", b"+two\r\n"]
-            # Nobody waits for the old one any more.
+            # The old server has no pending requests left, so its connection closes.
             await soon(visit.transport.is_closing)
             client.close()
 
@@ -85,7 +85,7 @@ def test_a_server_that_stays_keeps_its_connection() -> None:
                 client.send(b"%d-key" % number)
                 assert await client.line() == b"+one\r\n"
             assert (len(one.visits), len(two.visits)) == (1, 1)
-            # Another database is another connection.
+            # A different database needs a new connection.
             assert await _reload(proxy, configuration(proxy.port, [one.port], "redis_db: 1"))
             assert await client.get() == b"+one\r\n"
             assert len(one.visits) == 2
@@ -95,7 +95,7 @@ def test_a_server_that_stays_keeps_its_connection() -> None:
 
 
 def test_an_address_that_cannot_be_had_changes_nothing() -> None:
-    """Also not the pools before it in the file."""
+    """This includes the pools that come earlier in the file."""
 
     async def tell() -> None:
         lines: list[str] = []
@@ -118,7 +118,7 @@ def test_an_address_that_cannot_be_had_changes_nothing() -> None:
 
 
 def test_who_has_come_to_an_address_that_is_given_up_is_hung_up_on() -> None:
-    """A pool that is new listens before the next one cannot."""
+    """A new pool starts listening before a later pool fails to bind."""
 
     async def tell() -> None:
         async with shard(ONE) as one, our_proxy([one.port]) as proxy:
@@ -142,7 +142,7 @@ def test_who_has_come_to_an_address_that_is_given_up_is_hung_up_on() -> None:
 
 
 def test_one_comes_after_the_other_and_none_after_the_end() -> None:
-    """Several at once, to the same new address; and one while the proxy is stopped."""
+    """Run concurrent reloads to the same new address, then one while the proxy is stopping."""
 
     async def tell() -> None:
         async with shard(ONE) as one, shard(TWO) as two, our_proxy([one.port]) as proxy:
@@ -183,7 +183,7 @@ def test_clients_stay_when_a_pool_moves_or_is_named_anew() -> None:
             assert not await _connects(proxy.port)
             assert await _reload(proxy, configuration(new, [one.port]).replace("alpha", "beta"))
             assert await client.get() == b"+one\r\n"
-            # With another name at another address it is another pool, and this one is gone.
+            # With both a new name and a new address it is a different pool, and the old one closes.
             text = configuration(free_port(), [one.port]).replace("alpha", "gamma")
             assert await _reload(proxy, text)
             assert await client.line() == b""
@@ -208,7 +208,7 @@ def test_who_is_ejected_comes_back_with_a_new_configuration() -> None:
 
 
 def test_paths_of_sockets_do_for_both_sides(tmp_path: Path) -> None:
-    """A pool that listens on a path with its permissions, before a server on another."""
+    """The pool listens on a socket with the configured permissions; its server uses another."""
 
     async def tell() -> None:
         front, back = tmp_path / "front", tmp_path / "back"
@@ -225,7 +225,7 @@ def test_paths_of_sockets_do_for_both_sides(tmp_path: Path) -> None:
 
 
 def test_refusals_are_explained_from_then_on() -> None:
-    """To clients that were there before, too, in whatever pieces they send."""
+    """This applies to existing clients too, even if a request arrives in pieces."""
 
     async def tell() -> None:
         async with shard(ONE) as one, our_proxy([one.port]) as proxy:
@@ -244,7 +244,7 @@ def test_refusals_are_explained_from_then_on() -> None:
 
 
 def test_without_a_password_all_may_ask() -> None:
-    """Who has not logged in may as soon as nobody has to; a new one is asked of new clients."""
+    """A password that is added later is required from new clients."""
 
     async def tell() -> None:
         async with shard(ONE) as one, our_proxy([one.port], "redis_auth: a") as proxy:

@@ -1,7 +1,7 @@
-"""A network segment of network namespaces, with real keepalived on its hosts.
+"""A network segment built from network namespaces, with real keepalived on each host.
 
-Everything is in namespaces that are made here and removed again: a switch that listens to what
-passes, and a host for each keepalived.
+All namespaces are created and removed here: one for a switch that captures the traffic, and one for
+each keepalived host.
 """
 
 from __future__ import annotations
@@ -33,12 +33,12 @@ WAIT_S = 20 * PATIENCE
 
 
 def ip(*words):
-    """Run `ip`; raises CalledProcessError."""
+    """Run `ip`; raise CalledProcessError if it fails."""
     subprocess.run(["ip", *map(str, words)], check=True, capture_output=True, text=True)
 
 
 def why_not():
-    """Why this machine cannot do it; empty if it can."""
+    """Return why this machine cannot run the segment, or "" if it can."""
     for program in ("keepalived", "ip"):
         if shutil.which(program) is None:
             return f"{program} is not installed (apt install keepalived iproute2)"
@@ -54,11 +54,11 @@ def why_not():
 
 
 class Segment:
-    """Hosts on a switch, each with a keepalived.
+    """Hosts on a switch, each running keepalived.
 
     Args:
-        folder: Where the files of the programs are.
-        configurations: Of keepalived, by the addresses of the hosts.
+        folder: The directory for the programs' files.
+        configurations: The keepalived configuration for each host address.
     """
 
     def __init__(self, folder: Path, configurations: dict[str, str]) -> None:
@@ -87,12 +87,12 @@ class Segment:
             subprocess.run(["ip", "netns", "del", name], check=False, capture_output=True)
 
     def plug(self, address, *, is_in):
-        """Put the cable of a host into the switch, or pull it."""
+        """Connect a host to the switch, or disconnect it."""
         where = ["master", "br0"] if is_in else ["nomaster"]
         ip("-n", self._switch, "link", "set", f"port{address.split('.')[-1]}", *where)
 
     def advertisements(self):
-        """All that have passed the switch: time, sender, message and its bytes."""
+        """Return the captured advertisements as (time, sender, message, raw bytes)."""
         lines = [json.loads(line) for line in self._log.read_text().splitlines()[1:]]
         return [
             (at, source, Advertisement.from_bytes(bytes.fromhex(data), source), bytes.fromhex(data))
@@ -100,7 +100,7 @@ class Segment:
         ]
 
     def wait_for(self, source, priority, since=0.0):
-        """Wait for an advertisement; returns when it came."""
+        """Wait for an advertisement and return its arrival time."""
         ends = time.monotonic() + WAIT_S
         while time.monotonic() < ends:
             for at, sender, told, _ in self.advertisements():

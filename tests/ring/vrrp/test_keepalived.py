@@ -1,4 +1,4 @@
-"""The lab's shared address, held against real keepalived in network namespaces."""
+"""Tests of the lab's virtual IP failover against real keepalived in network namespaces."""
 
 import time
 from pathlib import Path
@@ -19,7 +19,7 @@ PRIORITIES = {FIRST: priority_of(0), SECOND: priority_of(1)}
 
 
 def configuration(address: str, check: str) -> str:
-    """The file that the lesson gives its readers, with the lab's priorities."""
+    """Return the lesson's keepalived.conf with the lab's priorities."""
     text = FILE.read_text(encoding="utf-8")
     for old, new in (
         ("priority 150", f"priority {PRIORITIES[address]}"),
@@ -32,7 +32,7 @@ def configuration(address: str, check: str) -> str:
 
 
 def of_the_lab():
-    """Seconds of silence, and seconds after a resignation, until the second proxy advertises."""
+    """Return the seconds until the second proxy advertises: after silence, and after resigning."""
     with StackLab(shards=1, replicas=0, sentinels=1, quorum=1) as lab:
         lab.partition(["proxy-1"])
         lab.run_for(5)
@@ -74,7 +74,7 @@ def test_the_address_moves_as_soon_as_with_keepalived(tmp_path: Path):
         cut = time.monotonic()
         took = segment.wait_for(SECOND, 100, since=cut)
         heard = [at for at, source, _, _ in segment.advertisements() if source == FIRST]
-        # A timer never goes off too soon, and on a busy machine as late as it likes.
+        # A timer never fires early, but on a busy machine it can be arbitrarily late.
         assert silence - 0.05 < took - max(at for at in heard if at < took) < silence + PATIENCE
         segment.plug(FIRST, is_in=True)
         back = segment.wait_for(FIRST, 150, since=took)

@@ -1,4 +1,4 @@
-"""VRRP: messages as keepalived sends them, and the decisions of RFC 5798."""
+"""Tests of VRRP: keepalived's message format and the state machine of RFC 5798."""
 
 import asyncio
 
@@ -56,7 +56,7 @@ def test_the_address_is_given_up_on_every_way_out_of_master():
 
 
 class Wire:
-    """A segment with two routers that writes down what they do."""
+    """A fake segment that connects two routers and records their actions."""
 
     def __init__(self, name, done, routers):
         self.name, self.done, self.routers = name, done, routers

@@ -1,4 +1,4 @@
-"""RDB made by hand: what today's Redis does not write any more, and files with anything in them."""
+"""Hand-built RDB data: encodings that current Redis no longer writes, and arbitrary files."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from redislab.wire.rdb.strings import length, string
 
 
 class Recorder:
-    """A sink that keeps what it is told, in order."""
+    """A sink that records every call, in order."""
 
     def __init__(self) -> None:
         self.told: list[tuple[Any, ...]] = []
@@ -48,7 +48,7 @@ class Recorder:
 
 
 def read(data: bytes, piece: int = 1 << 16, databases: int | None = None) -> Recorder:
-    """What stands in a file that comes in pieces of a size; RdbError if it is damaged."""
+    """Read a file in chunks of `piece` bytes and return the recorder; raise RdbError if corrupt."""
     recorder = Recorder()
     reader = RdbReader(recorder, databases=databases)
     for start in range(0, len(data), piece):
@@ -58,23 +58,23 @@ def read(data: bytes, piece: int = 1 << 16, databases: int | None = None) -> Rec
 
 
 def file_of(*parts: bytes, version: int = 10, sealed: bool = True) -> bytes:
-    """A file of these parts; without `sealed` it says to have no checksum."""
+    """Build a file from these parts; without `has_checksum`, its checksum is zero."""
     body = b"REDIS%04d" % version + b"".join(parts) + b"\xff"
     return body + pack("<Q", crc64(body) if sealed else 0)
 
 
 def key_of(kind: int, body: bytes, key: bytes = b"k") -> bytes:
-    """A key of a type, whose value is written so."""
+    """Build a key of the given type with an already encoded value."""
     return bytes((kind,)) + string(key) + body
 
 
 def blob(data: bytes) -> bytes:
-    """A string written as it is, whatever it looks like."""
+    """Encode a string raw, even if it looks like an integer."""
     return length(len(data)) + data
 
 
 def ziplist(*elements: bytes | int) -> bytes:
-    """A ziplist; integers in the smallest form there is."""
+    """Build a ziplist, with integers in their smallest encoding."""
     parts: list[bytes] = []
     before = 0
     for element in elements:
@@ -105,7 +105,7 @@ def _ziplist_integer(number: int) -> bytes:
 
 
 def zipmap(*words: bytes, unused: int = 0) -> bytes:
-    """A zipmap of fields and values in turn, each value with some unused bytes behind it."""
+    """Build a zipmap of alternating fields and values, with `unused` bytes after each value."""
     parts = [bytes((min(len(words) // 2, 254),))]
     for place, word in enumerate(words):
         parts.append(bytes((len(word),)) if len(word) < 254 else b"\xfe" + pack("<I", len(word)))
@@ -117,7 +117,7 @@ def zipmap(*words: bytes, unused: int = 0) -> bytes:
 
 
 def intset(*numbers: int) -> bytes:
-    """An intset in the smallest width that holds its members."""
+    """Build an intset with the smallest width that holds its members."""
     width, code = next(
         (w, c) for w, c in ((2, "h"), (4, "i"), (8, "q")) if max(map(abs, numbers)) < 1 << 8 * w - 1
     )
@@ -125,11 +125,11 @@ def intset(*numbers: int) -> bytes:
 
 
 def old_score(score: bytes) -> bytes:
-    """A score of the oldest versions."""
+    """Encode a score in the oldest, textual format."""
     return bytes((len(score),)) + score
 
 
-# One key of every type and encoding: the value that stands in it, and the bytes of that.
+# One value for every type and encoding: the RDB type, the encoded bytes and the decoded value.
 LONG = b"x" * 300
 OLD_ENCODINGS: dict[str, tuple[int, bytes, Any]] = {
     "zipmap": (

@@ -1,4 +1,4 @@
-"""The checksum: quick, and the same as bit by bit."""
+"""Tests that the fast CRC-64 matches a bit-by-bit implementation."""
 
 from random import Random
 
@@ -6,9 +6,9 @@ import pytest
 
 from redislab.wire.rdb.crc64 import MULTIPLES, crc64
 
-# x**64 + x**63 + ... as `src/crc64.c` has it: the highest term left out, the next in the top bit.
+# x**64 + x**63 + ...; `src/crc64.c` omits the highest term and has the next in the top bit.
 POLYNOMIAL = 1 << 64 | 0xAD93D23594C935A9
-KNOWN = 0xE9C6D914C4B8D9CA  # of 123456789, as in the test of `src/crc64.c`
+KNOWN = 0xE9C6D914C4B8D9CA  # the CRC of 123456789, as in the test in `src/crc64.c`
 
 
 def bit_by_bit(data: bytes, before: int = 0) -> int:

@@ -1,4 +1,4 @@
-"""The compact encodings and LZF, whole and damaged."""
+"""Tests of the compact encodings and LZF, with valid and corrupt data."""
 
 from random import Random
 
@@ -107,7 +107,7 @@ def test_damaged_anywhere_it_is_none_or_other_elements(name):
             damaged = bytearray(blob)
             damaged[place] ^= 1 << bit
             found = unpack(bytes(damaged))
-            # What is not needed to find the elements may change: the bytes a zipmap does not use.
+            # A zipmap's unused bytes can change without affecting its elements.
             assert found is None or found != whole or name == "zipmap"
 
 
@@ -126,7 +126,7 @@ def test_garbage_raises_nothing(name):
         assert found is None or all(type(element) is bytes for element in found)
 
 
-# What liblzf makes of texts: literals, a short copy, one that overlaps itself, a long one.
+# liblzf output: literals, a short copy, an overlapping copy and a long copy.
 LZF = [
     ("00 61 e0 0a 00", b"a" * 20),
     ("02 61 62 63 e0 05 02", b"abc" * 5 + b"ab"),

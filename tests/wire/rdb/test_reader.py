@@ -1,4 +1,4 @@
-"""A whole file: read in any pieces, cut and damaged anywhere."""
+"""Tests of reading whole RDB files: in any chunk size, truncated, and corrupted."""
 
 from dataclasses import replace
 from random import Random
@@ -56,7 +56,7 @@ LIBRARY = b"#!lua name=lib\nredis.register_function('f', function() return 1 end
 
 
 def everything() -> bytes:
-    """A file with one of all there is."""
+    """Build a file with one item of every kind."""
     old = [key_of(kind, body, name.encode()) for name, (kind, body, _) in OLD_ENCODINGS.items()]
     return file_of(
         aux(b"redis-ver", b"7.0.15"),
@@ -273,6 +273,7 @@ def test_a_large_value_comes_in_many_steps():
     reader = RdbReader(recorder := Recorder())
     for start in range(0, len(data), 5000):
         reader.feed(data[start : start + 5000])
-        # Nothing waits for the end of the value but its last, incomplete element.
+        # Only the last, incomplete element stays unread; the reader does not wait for the whole
+        # value.
         assert reader.offset > min(start + 5000, len(data)) - 20
     assert list(recorder.keys[b"k"]) == members

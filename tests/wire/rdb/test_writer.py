@@ -1,4 +1,4 @@
-"""What is written comes back, in chunks of bounded size."""
+"""Tests that written RDB data round-trips and comes in chunks of bounded size."""
 
 from random import Random
 
@@ -59,7 +59,7 @@ def compressor() -> Compress:
 
 
 def test_compressed_strings():
-    """Only what gains by it, as little as that may be; no string is ever longer than without."""
+    """A string is compressed only if that saves space, so the output is never longer."""
     write, random, shorter = writing(compressor()), Random(3), 0
     for size in (*range(30), 100, 1000, 9000, 100_000):
         for letters in (b"a", b"ab", b"the quick brown fox ", bytes(range(256))):
@@ -80,7 +80,7 @@ def test_compressed_strings():
 
 @pytest.mark.parametrize("size", [LONG, LONG + 1, 2 * LONG - 1, 3 * LONG + 7])
 def test_long_strings(size):
-    """In small pieces, and as one string to who reads it."""
+    """A long string is written in small pieces and read back as one string."""
     random = Random(size)
     even, noise = b"0123456789" * (size // 10 + 1), random.randbytes(size)
     for text, compress, is_short in (
@@ -97,7 +97,7 @@ def test_long_strings(size):
 
 
 def test_long_lists():
-    """A node is written when all are made; meanwhile there are empty pieces, and empty chunks."""
+    """Nodes are written once all are built; until then the pieces and chunks are empty."""
     texts = [b"%d" % number for number in range(20_000)]
     pieces = list(write_nodes(texts, -2, write_string))
     empty = pieces.count(b"")
