@@ -83,7 +83,7 @@ class Ring(Sharding):
         }
         for node, where in given.items():
             if not where or not all(0 <= place < 1 for place in where):
-                raise ValueError(f"{node!r} needs positions in [0, 1), not {list(where)}")
+                raise ValueError(f"{node!r} needs places from 0 up to 1, not {list(where)}")
         ring = cls(list(given), hash=hash, points_per_weight=1)
         ring._is_placed = True
         ring._set({n: tuple(int(place * CIRCLE) for place in where) for n, where in given.items()})
@@ -122,7 +122,7 @@ class Ring(Sharding):
         Returns fewer if the ring has fewer nodes. Raises ValueError if `count` is negative.
         """
         if count < 0:
-            raise ValueError(f"count is {count}; it must be 0 or more")
+            raise ValueError(f"count is {count}; it has to be 0 or more")
         at = bisect_left(self._continuum.places, self.place(key))
         owners = self._continuum.owners
         found = dict.fromkeys(owners[at:] + owners[:at])

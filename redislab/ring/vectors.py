@@ -187,7 +187,7 @@ def slot_owners(
 
     Args:
         ends: For each owner, the slot after its last one.
-        owners: The owner indexes.
+        numbers: The owner indexes.
         values: The hashes.
     """
     import numpy as np

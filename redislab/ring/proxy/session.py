@@ -246,7 +246,7 @@ class Session(asyncio.Protocol):
         """Send requests to their keys' servers, in order.
 
         Args:
-            routes: For each request, its server index or its arguments.
+            aims: For each request, its server index or its arguments.
             pieces: The bytes of each request, in the format of `split_requests`.
             size: The total size of the requests in bytes.
         """
@@ -311,7 +311,7 @@ class Session(asyncio.Protocol):
             words: The request's arguments.
             piece: The request's bytes, in the format of `split_requests`.
             batch: The batch that contains the request.
-            position: The request's position in the batch.
+            place: The request's position in the batch.
 
         Returns:
             Whether to continue with the following requests.
