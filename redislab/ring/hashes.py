@@ -153,7 +153,7 @@ def hash_named(name: str) -> Hash:
     """
     function = HASHES.get(name)
     if function is None:
-        raise ValueError(f"{name!r} is not a valid hash; there are {', '.join(HASHES)}")
+        raise ValueError(f"{name!r} is not a valid hash; choose from {', '.join(HASHES)}")
     return function
 
 

@@ -157,8 +157,8 @@ def load(views: Sequence[Sharding], keys: Iterable[Key]) -> Load:
 
 def _distinct(views: Sequence[Sharding], keys: Iterable[Key]) -> list[Key]:
     if isinstance(views, Sharding):
-        raise TypeError("views are a list of shardings, one for each client")
+        raise TypeError("views must be a list of shardings, one for each client")
     found = list(dict.fromkeys(several(keys)))
     if not views or not found:
-        raise ValueError("there has to be a view, and a key")
+        raise ValueError("at least one view and one key are required")
     return found

@@ -102,12 +102,12 @@ class Placement:
             raise ValueError("a pool needs a server")
         if distribution not in DISTRIBUTIONS:
             known = ", ".join(DISTRIBUTIONS)
-            raise ValueError(f"{distribution!r} is not a valid distribution; there are {known}")
+            raise ValueError(f"{distribution!r} is not a valid distribution; choose from {known}")
         tag = hash_tag.encode()
         if tag and len(tag) != HASH_TAG_LENGTH:
-            raise ValueError("a hash tag is two characters")
+            raise ValueError("a hash tag must be two characters")
         if distribution == "random" and random is None:
-            raise ValueError("the distribution random needs a source of chance")
+            raise ValueError("the random distribution needs a random number generator")
         self.servers = in_order(servers)
         self.live: tuple[int, ...] = ()
         self.hash_name = hash

@@ -122,7 +122,7 @@ class Ring(Sharding):
         Returns fewer if the ring has fewer nodes. Raises ValueError if `count` is negative.
         """
         if count < 0:
-            raise ValueError(f"count is {count}; it has to be 0 or more")
+            raise ValueError(f"count is {count}; it must be 0 or more")
         at = bisect_left(self._continuum.places, self.place(key))
         owners = self._continuum.owners
         found = dict.fromkeys(owners[at:] + owners[:at])

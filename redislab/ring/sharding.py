@@ -136,7 +136,7 @@ class Sharding:
             ValueError: It is the last node.
         """
         if node not in self.weights:
-            raise KeyError(f"there is no node {node!r}; there are {', '.join(self.nodes)}")
+            raise KeyError(f"there is no node {node!r}; the nodes are {', '.join(self.nodes)}")
         return self._with({name: w for name, w in self.weights.items() if name != node})
 
     def __repr__(self) -> str:
@@ -213,23 +213,23 @@ def within(number: int, most: int, what: str) -> int:
     try:
         plain = index(number)
     except TypeError:
-        raise TypeError(f"{what} is {number!r}; it has to be a whole number") from None
+        raise TypeError(f"{what} is {number!r}; it must be an integer") from None
     if not 1 <= plain <= most:
-        raise ValueError(f"{what} is {plain}; it has to be from 1 to {most}")
+        raise ValueError(f"{what} is {plain}; it must be from 1 to {most}")
     return plain
 
 
 def _weights_of(nodes: Iterable[str] | Mapping[str, int]) -> dict[str, int]:
     """Validate the `nodes` argument and return the weights by name."""
     if isinstance(nodes, str | bytes):
-        raise TypeError("nodes are a list of names, or a mapping of names to weights")
+        raise TypeError("nodes must be a list of names, or a mapping of names to weights")
     weights: dict[str, int] = {}
     pairs = nodes.items() if isinstance(nodes, Mapping) else ((name, 1) for name in nodes)
     for name, weight in pairs:
         if not isinstance(name, str):
-            raise TypeError(f"the name of a node is text, not {name!r}")
+            raise TypeError(f"a node name must be a string, not {name!r}")
         if name in weights:
-            raise ValueError(f"{name!r} is there twice")
+            raise ValueError(f"{name!r} is listed twice")
         weights[name] = within(weight, WEIGHT_MAX, f"the weight of {name!r}")
     if not weights:
         raise ValueError("there has to be a node")

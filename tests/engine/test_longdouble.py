@@ -55,7 +55,7 @@ def test_the_largest_numbers_have_thousands_of_digits() -> None:
 def test_rounds_as_the_processor_does() -> None:
     numpy = pytest.importorskip("numpy")
     if numpy.finfo(numpy.longdouble).nmant != 63:
-        pytest.skip("the machine's long double is another one")
+        pytest.skip("the machine's long double is not the x87 type")
     random = Random(4)
     for _ in range(2000):
         left = f"{random.uniform(-1e6, 1e6):.{random.randint(0, 18)}f}"

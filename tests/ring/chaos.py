@@ -87,11 +87,11 @@ class Report:
     held: int = 0
 
     def __str__(self) -> str:
-        said = f"{len(self.wrong)} WRONG: {self.wrong[:3]}" if self.wrong else "right"
+        said = f"{len(self.wrong)} WRONG: {self.wrong[:3]}" if self.wrong else "ok"
         return (
             f"seed {self.seed}: {len(self.steps)} steps, {self.requests} requests,"
-            f" {sum(self.errors.values())} errors, {self.lost} lost, {self.checked} writes looked"
-            f" for, {self.held} under way at most; {said}"
+            f" {sum(self.errors.values())} errors, {self.lost} lost, {self.checked} writes"
+            f" checked, at most {self.held} in flight; {said}"
         )
 
 
@@ -198,7 +198,7 @@ class Chaos:
         self.report.lost += len(client.waiting)
         # If a connection broke while being established, the client sees it start after the break.
         if not any(at + MARGIN_S >= client.since for at in self._breaks[client.proxy]):
-            self.is_wrong(f"{client.name} is hung up on: {exc!r}")
+            self.is_wrong(f"{client.name} was disconnected: {exc!r}")
 
     def _was_in_trouble(self, proxy: str, asked: Asked) -> bool:
         return any(
@@ -381,7 +381,7 @@ class Chaos:
             self.report.held = max(self.report.held, waiting)
             # A split request counts once per shard.
             if waiting > len(mine) * (WAITING_MAX + max(BURSTS)) * SHARDS_MAX:
-                self.is_wrong(f"{proxy} has {waiting} requests under way")
+                self.is_wrong(f"{proxy} has {waiting} requests in flight")
             # After a pause, the proxy accepts all queued connections before it notices the closed
             # ones.
             stood = any(end > self.lab.now for _, end in self._troubles[proxy.name])
@@ -403,7 +403,7 @@ class Chaos:
                 - sum(one.is_open for one in connections),
             }
             if any(left.values()):
-                self.is_wrong(f"{proxy} has left: {left}")
+                self.is_wrong(f"{proxy} has leaked: {left}")
 
 
 class History:
@@ -504,7 +504,7 @@ def main() -> None:
         if report.wrong or arguments.count == 1:
             sys.stdout.write(f"{report}\n")
     took = time.perf_counter() - began
-    sys.stdout.write(f"{arguments.count} runs, {bad} wrong, {took:.1f} s\n")
+    sys.stdout.write(f"{arguments.count} runs, {bad} failed, {took:.1f} s\n")
 
 
 if __name__ == "__main__":

@@ -142,7 +142,7 @@ class Client(asyncio.Protocol):
     def data_received(self, data: bytes) -> None:
         for reply in self._parser.feed(data):
             if not self.waiting:
-                self.chaos.is_wrong(f"{self.name} gets {reply} and has asked nothing")
+                self.chaos.is_wrong(f"{self.name} gets {reply} without a request")
                 continue
             asked = self.waiting.popleft()
             asked.ended = self.chaos.lab.now

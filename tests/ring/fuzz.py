@@ -160,8 +160,8 @@ def some_keys(random: Random, tag: str, count: int) -> list[bytes]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--seeds", default="1..100", help="one, or the first and the last: 1..100")
-    parser.add_argument("--keys", type=int, default=250, help="of each pool, before and after")
+    parser.add_argument("--seeds", default="1..100", help="a seed, or a range such as 1..100")
+    parser.add_argument("--keys", type=int, default=250, help="keys per pool and phase")
     arguments = parser.parse_args()
     first, _, last = arguments.seeds.partition("..")
     total = different = 0

@@ -83,10 +83,10 @@ class Finding:
     def __str__(self) -> str:
         lines = [f"a pool {self.input.pool}"]
         lines += [f"  sends      {_shown(piece)}" for piece in self.input.pieces]
-        lines += ["  ends"] if self.input.has_ended else []
+        lines += ["  sends EOF"] if self.input.has_ended else []
         for name, outcome in (("nutcracker", self.theirs), ("ours", self.ours)):
             lines += [f"  {name:10} {_shown(piece)}" for piece in outcome.heard]
-            lines += [f"  {name:10} hangs up"] if outcome.is_closed else []
+            lines += [f"  {name:10} closes"] if outcome.is_closed else []
         return "\n".join(lines)
 
 
@@ -427,9 +427,9 @@ async def search(seed: int, calls: int, findings_max: int = 1) -> tuple[list[Fin
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
-    parser.add_argument("--seed", type=int, default=1, help="the first")
-    parser.add_argument("--calls", type=int, default=100_000, help="how many requests")
-    parser.add_argument("--findings", type=int, default=10, help="end after as many")
+    parser.add_argument("--seed", type=int, default=1, help="the first seed")
+    parser.add_argument("--calls", type=int, default=100_000, help="the number of requests")
+    parser.add_argument("--findings", type=int, default=10, help="stop after this many findings")
     options = parser.parse_args()
     _, told = asyncio.run(search(options.seed, options.calls, options.findings))
     sys.stdout.write(f"{told}\n")

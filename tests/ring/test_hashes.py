@@ -109,5 +109,7 @@ def test_only_what_can_be_done_by_columns_has_arithmetic_for_it():
 
 
 def test_an_unknown_hash_is_refused_by_name():
-    with pytest.raises(ValueError, match=r"'sha1' is not a valid hash; there are one_at_a_time, "):
+    with pytest.raises(
+        ValueError, match=r"'sha1' is not a valid hash; choose from one_at_a_time, "
+    ):
         hash_named("sha1")

@@ -200,9 +200,9 @@ def test_an_explanation_says_hash_point_and_server():
         ({"servers": []}, "a pool needs a server"),
         ({"hash": "sha1"}, "'sha1' is not a valid hash"),
         ({"distribution": "ring"}, "'ring' is not a valid distribution"),
-        ({"hash_tag": "{"}, "a hash tag is two characters"),
-        ({"hash_tag": "{}}"}, "a hash tag is two characters"),
-        ({"distribution": "random"}, "needs a source of chance"),
+        ({"hash_tag": "{"}, "a hash tag must be two characters"),
+        ({"hash_tag": "{}}"}, "a hash tag must be two characters"),
+        ({"distribution": "random"}, "needs a random number generator"),
     ],
 )
 def test_what_makes_no_pool_is_refused(settings, message):

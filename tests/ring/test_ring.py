@@ -160,8 +160,8 @@ def test_points_put_by_hand_are_put_there():
     ("nodes", "message"),
     [
         ([], "there has to be a node"),
-        (["a", "b", "a"], "'a' is there twice"),
-        ({"a": 0}, "the weight of 'a' is 0; it has to be from 1 to 2147483647"),
+        (["a", "b", "a"], "'a' is listed twice"),
+        ({"a": 0}, "the weight of 'a' is 0; it must be from 1 to 2147483647"),
         ({"a": 2**31}, "the weight of 'a' is 2147483648"),
         ({"a": 1, "b": 2**16}, "10485920 points are too many; a ring has at most 10000000"),
     ],
@@ -175,7 +175,7 @@ def test_what_cannot_be_added_or_removed_is_named():
     ring = Ring(["a", "b"])
     with pytest.raises(ValueError, match="'a' is there already"):
         ring.add("a")
-    with pytest.raises(KeyError, match="there is no node 'x'; there are a, b"):
+    with pytest.raises(KeyError, match="there is no node 'x'; the nodes are a, b"):
         ring.remove("x")
     with pytest.raises(ValueError, match="there has to be a node"):
         ring.remove("a").remove("b")
@@ -188,12 +188,12 @@ def test_what_cannot_be_added_or_removed_is_named():
 @pytest.mark.parametrize(
     ("wrong", "message"),
     [
-        (lambda _: Ring("abc"), "nodes are a list of names"),
-        (lambda _: Ring(b"abc"), "nodes are a list of names"),
-        (lambda _: Ring([b"a"]), "the name of a node is text, not b'a'"),
-        (lambda _: Ring({"a": 1.5}), "the weight of 'a' is 1.5; it has to be a whole number"),
+        (lambda _: Ring("abc"), "nodes must be a list of names"),
+        (lambda _: Ring(b"abc"), "nodes must be a list of names"),
+        (lambda _: Ring([b"a"]), "a node name must be a string, not b'a'"),
+        (lambda _: Ring({"a": 1.5}), "the weight of 'a' is 1.5; it must be an integer"),
         (lambda _: Ring(["a"], points_per_weight="x"), "points_per_weight is 'x'"),
-        (lambda ring: ring.add(5), "the name of a node is text, not 5"),
+        (lambda ring: ring.add(5), "a node name must be a string, not 5"),
         (lambda ring: ring.add("c", 0.5), "the weight of 'c' is 0.5"),
         (lambda ring: ring.owner(5), "a key is text or bytes, not 5"),
         (lambda ring: ring.owners(["a", None]), "a key is text or bytes, not None"),
@@ -202,8 +202,8 @@ def test_what_cannot_be_added_or_removed_is_named():
         (lambda ring: ring.moved(ring, b"abc"), "keys are a list of keys"),
         (lambda ring: balance(ring, "abc"), "keys are a list of keys"),
         (lambda ring: spread([ring], "abc"), "keys are a list of keys"),
-        (lambda ring: spread(ring, ["abc"]), "views are a list of shardings"),
-        (lambda ring: load(ring, ["abc"]), "views are a list of shardings"),
+        (lambda ring: spread(ring, ["abc"]), "views must be a list of shardings"),
+        (lambda ring: load(ring, ["abc"]), "views must be a list of shardings"),
     ],
 )
 def test_what_is_of_the_wrong_kind_is_named(wrong, message):
@@ -370,7 +370,7 @@ def test_spread_and_load_of_one_view_are_its_owners_and_counts():
     assert spread([ring], KEYS * 2).counts == {1: len(KEYS)}
     assert load([ring], KEYS * 2).counts == ring.counts(KEYS)
     for measure in (spread, load):
-        with pytest.raises(ValueError, match="there has to be a view, and a key"):
+        with pytest.raises(ValueError, match="at least one view and one key are required"):
             measure([], KEYS)
-        with pytest.raises(ValueError, match="there has to be a view, and a key"):
+        with pytest.raises(ValueError, match="at least one view and one key are required"):
             measure([ring], [])

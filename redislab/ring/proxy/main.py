@@ -38,54 +38,54 @@ Usage: redislab proxy [-?hVdDt] [-v verbosity level] [-o output file]
 """
 HELP: Final = f"""\
 {_USAGE}
-A proxy in front of several Redis servers, as nutcracker (twemproxy) is: clients connect to it as to
-one server, and it sends each command to the server that its key belongs to.
+A proxy in front of several Redis servers, like nutcracker (twemproxy). Clients connect to it as if
+it were one server, and it sends each command to the server that owns the key.
 
 Options:
   -c, --conf-file=S      : read this configuration file (default: conf/nutcracker.yml)
-  -t, --test-conf        : tell whether that file is valid, and end
+  -t, --test-conf        : check the configuration file and exit
   -o, --output=S         : write the log to this file (default: standard error)
-  -v, --verbose=N        : log more or less (default: 5, min: 0, max: 11)
+  -v, --verbose=N        : set the log level (default: 5, min: 0, max: 11)
   -p, --pid-file=S       : write the process id to this file
   -d, --daemonize        : run in the background
-  -s, --stats-port=N     : show the stats on this port (default: 22222)
-  -a, --stats-addr=S     : show them on this address (default: 127.0.0.1)
-  -i, --stats-interval=N : taken and not needed: the stats shown are those of the moment
-  -D, --describe-stats   : tell what each field of the stats means, and end
-  -m, --mbuf-size=N      : refuse keys that do not fit into so many bytes (default: 16384)
-      --explain=S        : tell which server has this key, and why, and end
-  -V, --version          : tell the version, and end
-  -h, --help             : this help
+  -s, --stats-port=N     : serve the stats on this port (default: 22222)
+  -a, --stats-addr=S     : serve the stats on this address (default: 127.0.0.1)
+  -i, --stats-interval=N : accepted but ignored: the stats are always current
+  -D, --describe-stats   : describe the stats fields and exit
+  -m, --mbuf-size=N      : refuse keys that do not fit into N bytes (default: 16384)
+      --explain=S        : show which server owns this key and why, then exit
+  -V, --version          : show the version and exit
+  -h, --help             : show this help and exit
 
 The configuration file:
   alpha:                          # a pool; there may be several
-    listen: 127.0.0.1:22121       # where its clients come to; or /path/of/a/socket [mode]
-    redis: true                   # needed: this proxy does not speak memcached's protocol
+    listen: 127.0.0.1:22121       # the address for clients; or /path/of/a/socket [mode]
+    redis: true                   # required: this proxy does not speak memcached's protocol
     servers:                      # host:port:weight [name]
      - 127.0.0.1:7601:1
      - 127.0.0.1:7602:1
      - 127.0.0.1:7603:1
-    # and, with what holds where nothing is said:
-    hash: fnv1a_64                # how a key becomes a number; or one_at_a_time md5 crc16 crc32
+    # optional directives, with their defaults:
+    hash: fnv1a_64                # the hash function for keys; or one_at_a_time md5 crc16 crc32
                                   #   crc32a fnv1_64 fnv1_32 fnv1a_32 hsieh murmur jenkins
-    distribution: ketama          # how a number becomes a server; or modula, random
-    hash_tag: "{{}}"                # hash only what is between these two (not set)
-    timeout: 400                  # milliseconds that a reply may take (not set: any time)
-    auto_eject_hosts: false       # leave a server out that fails
-    server_failure_limit: 2       #   so many times in a row
-    server_retry_timeout: 30000   #   for so many milliseconds
+    distribution: ketama          # how a hash maps to a server; or modula, random
+    hash_tag: "{{}}"                # hash only the part between these two (not set)
+    timeout: 400                  # reply timeout in milliseconds (not set: no timeout)
+    auto_eject_hosts: false       # eject a server that fails
+    server_failure_limit: 2       #   this many times in a row
+    server_retry_timeout: 30000   #   for this many milliseconds
     server_connections: 1         # connections to each server, shared by all clients
-    preconnect: false             # make them at the start, not with the first request
-    redis_auth: secret            # clients log in with it, and so does the proxy (not set)
+    preconnect: false             # connect at startup, not on the first request
+    redis_auth: secret            # the password for clients and for the servers (not set)
     redis_db: 0                   # the database on the servers
-    client_connections: 0         # how many clients there may be; 0 is any number
-    backlog: 512                  # how many may wait to be accepted
-    tcpkeepalive: false           # let the system notice clients that are gone
-    explain_refusals: false       # answer what does not go through a proxy with an error that says
-                                  #   why, not with a closed connection (nutcracker has no such)
+    client_connections: 0         # the maximum number of clients; 0 is unlimited
+    backlog: 512                  # the size of the listen queue
+    tcpkeepalive: false           # detect dead clients with TCP keepalive
+    explain_refusals: false       # answer an unsupported command with an error that explains why,
+                                  #   instead of closing the connection (not in nutcracker)
 
-Signals: HUP reads the configuration again, and keeps the present one if it is invalid; no client is
-dropped whose pool is still there. TTIN and TTOU log more and less. INT and TERM end.
+Signals: HUP reloads the configuration, or keeps the current one if it is invalid; clients of pools
+that remain stay connected. TTIN and TTOU raise and lower the log level. INT and TERM exit.
 
 Try it:
   redislab proxy -t -c nutcracker.yml       is the file valid?
@@ -109,7 +109,7 @@ def main(argv: list[str]) -> int:
     try:
         options = read_options(argv)
     except OptionError as wrong:
-        _say(f"redislab proxy: {wrong}\n{_USAGE}`redislab proxy --help` tells of each of them.\n")
+        _say(f"redislab proxy: {wrong}\n{_USAGE}`redislab proxy --help` lists the options.\n")
         return 1
     if options.version:
         # Unlike nutcracker, write requested output to stdout so that it can be piped to a pager.
@@ -178,7 +178,7 @@ def _serve(options: Options) -> int:
     # These signals must not kill the process during startup.
     ignore_signals("SIGHUP", "SIGUSR1", "SIGUSR2", "SIGTTIN", "SIGTTOU")
     if options.daemonize and not hasattr(os, "fork"):
-        _say("redislab proxy: this system has no daemons, so it goes on in the foreground\n")
+        _say("redislab proxy: cannot daemonize on this system; staying in the foreground\n")
     elif options.daemonize:
         go_to_background()
         os.umask(0)  # like twemproxy: any user may connect to a pool's socket

@@ -78,7 +78,7 @@ def read_options(argv: list[str]) -> Options:
         raise OptionError(_told(wrong)) from None
     if rest:
         raise OptionError(
-            f"there is no argument '{rest[0]}' to be had, only options: write -c {rest[0]}"
+            f"unexpected argument '{rest[0]}'; for a configuration file, write -c {rest[0]}"
         )
     for given, value in pairs:
         long = given.removeprefix("--")

@@ -37,7 +37,7 @@ class BrokenError(Exception):
     """
 
     def __init__(self, before: list[Request], refused: bytes) -> None:
-        super().__init__("a client broke the protocol")
+        super().__init__("invalid request from a client")
         self.before = before
         self.refused = refused
 

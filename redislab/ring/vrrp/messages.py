@@ -57,7 +57,7 @@ class Advertisement:
             NotVrrpError: The payload has the wrong length, version or checksum.
         """
         if len(data) < _HEAD.size or data[0] != _VERSION_AND_TYPE:
-            raise NotVrrpError("this is no advertisement of VRRP version 3")
+            raise NotVrrpError("not a VRRP version 3 advertisement")
         _, router_id, priority, many, interval, _ = _HEAD.unpack_from(data)
         listed = data[_HEAD.size :]
         if len(listed) != 4 * many:

@@ -111,7 +111,7 @@ def test_options_are_refused_in_the_same_words(
     assert mine == 1
     assert told.split("\n")[0] == text.split("\n")[0].replace("nutcracker:", "redislab proxy:")
     assert "Usage:" in told
-    assert len(told.splitlines()) < 10, "the words of the error are at the top of the screen"
+    assert len(told.splitlines()) < 10, "the error message must not scroll off the screen"
 
 
 def test_options_are_read_as_getopt_does() -> None:
@@ -119,7 +119,7 @@ def test_options_are_read_as_getopt_does() -> None:
     assert (options.test_conf, options.daemonize, options.stats_port) == (True, True, 2222)
     assert (options.conf_file, options.verbose, options.mbuf_size) == ("a.yml", 11, 512)
     assert read_options(["-v", "99"]).verbose == 11
-    with pytest.raises(OptionError, match="no argument 'x'"):
+    with pytest.raises(OptionError, match="unexpected argument 'x'"):
         read_options(["x"])
     with pytest.raises(OptionError, match="--explain requires a key"):
         read_options(["--explain"])

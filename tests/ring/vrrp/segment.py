@@ -26,8 +26,8 @@ while True:
     frame = link.recv(2048)
     if frame[12:14] == b"\\x08\\x00" and frame[23] == 112:
         begin, end = 14 + 4 * (frame[14] & 15), 14 + struct.unpack("!H", frame[16:18])[0]
-        told = socket.inet_ntoa(frame[26:30]), frame[begin:end].hex()
-        print(json.dumps([time.monotonic(), *told]), flush=True)
+        packet = socket.inet_ntoa(frame[26:30]), frame[begin:end].hex()
+        print(json.dumps([time.monotonic(), *packet]), flush=True)
 """
 WAIT_S = 20 * PATIENCE
 
